@@ -143,7 +143,7 @@ describe("lateness", () => {
   test("of up to 100 µs only adds a note, however fast the store is", () => {
     const { invalid, note } = evaluateLateness(lateBy(99_000), responseOf(101_000));
     expect(invalid).toBe(false);
-    expect(note).toContain("the load generator's own lateness");
+    expect(note).toContain("the load generator's own p99 lateness");
     expect(evaluateLateness(lateBy(101_000), responseOf(102_000)).invalid).toBe(true);
   });
 

@@ -1,10 +1,10 @@
-// Virtual time for tests of the schedulers: a clock that moves only when it is read or when nothing
-// else is left to do, and a timer that follows it. Deterministic: microtasks are the real ones.
+// Virtual time for scheduler tests: a clock that advances only when it is read or when no work is
+// pending, and a timer driven by that clock. Runs are deterministic; only microtasks are real.
 
 import type { Timer } from "../../bench/measure/timer.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 
-/** What a turn of the event loop takes. */
+/** The virtual duration of one event-loop tick. */
 const TURN_NS = 20_000;
 
 interface Entry {
@@ -14,7 +14,7 @@ interface Entry {
 }
 
 export class VirtualTime implements Clock, Timer {
-  /** What one reading of the clock takes, in nanoseconds. */
+  /** The virtual time that each read of the clock takes, in nanoseconds. */
   readonly readingNs: number;
   #nowNs = 0;
   #order = 0;
@@ -29,12 +29,12 @@ export class VirtualTime implements Clock, Timer {
     return this.#nowNs;
   }
 
-  /** The time, without the cost of a reading. */
+  /** The current time, without the cost of a read. */
   get currentNs(): number {
     return this.#nowNs;
   }
 
-  /** The thread is busy for so long. */
+  /** Simulates the thread being busy for the given duration. */
   spend(durationNs: number): void {
     this.#nowNs += durationNs;
   }
@@ -58,14 +58,14 @@ export class VirtualTime implements Clock, Timer {
     };
   }
 
-  /** A promise that is kept at a time. */
+  /** Returns a promise that resolves to `value` at the given time. */
   promiseAt<T>(atNs: number, value: T): Promise<T> {
     return new Promise((resolve) => {
       this.at(atNs, () => resolve(value));
     });
   }
 
-  /** Runs until the promise is settled. Throws when nothing is left to do before it is. */
+  /** Runs timers until the promise settles. Throws if no work is left before then. */
   async runUntil<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
     const mark = () => {
@@ -76,12 +76,15 @@ export class VirtualTime implements Clock, Timer {
     while (!settled) {
       let entry = this.#takeEarliest();
       if (entry === undefined) {
-        // A long chain of microtasks may still run: a turn of the real event loop ends it.
+        // A long chain of microtasks may still be running; a tick of the real event loop drains it.
         await new Promise((resolve) => setImmediate(resolve));
         entry = this.#takeEarliest();
       }
       if (settled) break;
-      if (entry === undefined) throw new Error(`nothing left to do at ${this.#nowNs} ns`);
+      if (entry === undefined)
+        throw new Error(
+          `the promise is still pending, but no timers are left at ${this.#nowNs} ns`,
+        );
       this.#nowNs = Math.max(this.#nowNs, entry.atNs);
       entry.callback();
       await drainMicrotasks();
@@ -108,7 +111,7 @@ export class VirtualTime implements Clock, Timer {
   }
 }
 
-/** Far more hops than any chain of promises in these tests has. */
+/** Yields far more often than the longest promise chain in these tests requires. */
 async function drainMicrotasks(): Promise<void> {
   for (let i = 0; i < 12; i++) await undefined;
 }

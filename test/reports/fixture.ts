@@ -1,4 +1,5 @@
-// Results made up from a seed, small and complete: what the tests of reports read instead of a run.
+// Small but complete synthetic results, generated from a seed. The report tests use them instead of
+// real runs.
 
 import { encodeBase64 } from "../../reports/hdr/codec.ts";
 import { Histogram } from "../../reports/hdr/histogram.ts";
@@ -19,16 +20,20 @@ export interface RowOptions {
   /** Median service time, in nanoseconds. */
   readonly medianNs?: number;
   readonly loop?: Loop;
-  /** Names of operations, each with an equal part of the operations. */
+  /** The names of the operation types, which occur equally often. */
   readonly operations?: readonly string[];
   readonly intervals?: number;
   readonly warmupIntervals?: number;
+  /** Overrides for any field of the row. */
   readonly over?: Partial<Row>;
 }
 
 const OPERATIONS_AN_INTERVAL = 1500;
 
-/** Numerical Recipes' generator: 0 (inclusive) to 1 (exclusive), the same on every machine. */
+/**
+ * The linear congruential generator from Numerical Recipes. Yields numbers in [0, 1), identically
+ * on every machine.
+ */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
@@ -43,7 +48,7 @@ function hash(text: string): number {
   return value;
 }
 
-/** A row with histograms that are the sum of those of its intervals, warm-up left out. */
+/** Creates a row whose histograms are the sum of its interval histograms, excluding the warm-up. */
 export function makeRow(options: RowOptions = {}): Row {
   const engine = options.engine ?? "hashlog";
   const benchmark = options.benchmark ?? "workloada";
@@ -113,7 +118,7 @@ export function makeRow(options: RowOptions = {}): Row {
   };
 }
 
-/** The same row, but that not one operation of it was answered. */
+/** Returns a copy of the row in which every operation failed. */
 export function allFailed(row: Row): Row {
   const intervals = row.intervals.map((each) => ({ ...each, errors: each.operations }));
   return { ...row, intervals, errors: row.operations };
@@ -134,7 +139,7 @@ function makeInterval(
     const service = new Histogram();
     const response = new Histogram();
     for (let i = 0; i < OPERATIONS_AN_INTERVAL / names.length; i++) {
-      // A long tail: one in a hundred is many times the median.
+      // A long tail: one operation in a hundred takes many times the median.
       const tail = random() < 0.01 ? 10 + 200 * random() : 1;
       const ns = Math.round(medianNs * (1 + 0.5 * position) * (0.6 + 0.8 * random()) * tail);
       service.record(ns);
@@ -236,7 +241,10 @@ export function makeResult(rows: readonly Row[], over: Partial<Result> = {}): Re
   };
 }
 
-/** Figures of each engine, far enough apart that their runs do not overlap. */
+/**
+ * Each engine's name, operations per second and median latency in nanoseconds, far enough apart
+ * that the runs of different engines do not overlap.
+ */
 const ENGINE_FIGURES: readonly (readonly [string, number, number])[] = [
   ["hashlog", 1_230_000, 620],
   ["memory", 900_000, 900],
@@ -247,7 +255,7 @@ const ENGINE_FIGURES: readonly (readonly [string, number, number])[] = [
   ["null", 4_100_000, 110],
 ];
 
-/** Engines times benchmarks times runs, as `npm start` makes them. */
+/** Creates a result with one row per engine, benchmark and run, as `npm start` does. */
 export function makeComparison(
   engineCount: number,
   benchmarks: readonly string[],

@@ -67,7 +67,7 @@ test("the index shows each machine's leader, the confidence and the publisher", 
   expect(index).toContain(
     "lsm ahead of lmdb 2.00 times lmdb (95 % interval: 2.00 to 2.00) 2026-01-01",
   );
-  expect(index).toContain("2026-01-01 by Ada makers of lsm");
+  expect(index).toContain("2026-01-01 by Ada developer of lsm");
 });
 
 test("results whose configs differ in traffic get separate question pages", async () => {
@@ -124,7 +124,7 @@ test("a withdrawn or corrected result is unlisted, and its page gives the reason
   expect(site.text("index.html")).not.toContain("wrong");
   await site.run("--withdraw", `r/${second}.html`, "--reason", "a slip", "--by", "Ada");
   expect(site.text(`r/${second}.html`)).toMatch(/Withdrawn on .* by Ada a slip/);
-  expect(site.text("index.html")).toContain("No result stands here");
+  expect(site.text("index.html")).toContain("There are no results yet");
   const lines = parse<Record<string, string>>(site.read("all.csv"), { columns: true });
   expect(lines).toHaveLength(12);
   expect(lines[0]).toMatchObject({ address: second, status: "withdrawn", opsPerSec: "198020" });

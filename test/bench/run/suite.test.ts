@@ -89,18 +89,18 @@ test("an invalid combination is skipped, and the other combinations run", async 
   const { rows, err } = await engines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
   const loads = rows.map(({ cores, concurrency }) => `${cores} for ${concurrency}`);
   expect(loads).toEqual(["1 for 1", "1 for 2", "2 for 2"]);
-  expect(err).toContain("skipping null: 2 load generators require at least 2 clients");
+  expect(err).toContain("skipping engine null: 2 load generators require at least 2 clients");
   const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
   const tree = await engines("--engines", "lsm", ...memtables);
   expect(tree.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
-  expect(tree.err).toContain("skipping lsm: conflicting settings for engine lsm");
+  expect(tree.err).toContain("skipping engine lsm: conflicting settings for engine lsm");
 });
 
 test.each([
   ["1,000", '"1,000" could mean 1 or 1000; write one of these'],
   [
     "16,32KiB",
-    '"16,32KiB" has a decimal comma: write 16.32KiB, or add a space after the comma for two values',
+    '"16,32KiB" has a decimal comma; write 16.32KiB, or add a space after the comma for two values',
   ],
 ])("a number that contains a comma is rejected as ambiguous: %s", async (value, says) => {
   const { exit, err } = await engines("--engines", "null", "--value", value);

@@ -76,7 +76,9 @@ describe("an engine without scans", () => {
     const args = ["--engine", file("scanless.mjs"), "--dir", file("data"), "--preset", "workloade"];
     const { exit, err } = await cli("ycsb", "run", ...args);
     expect(exit).toBe(64);
-    expect(err).toMatch(/^ringbench: ENGINE_UNSUPPORTED: .*no scan.*; choose [^\n]*\n$/);
+    expect(err).toMatch(
+      /^ringbench: ENGINE_UNSUPPORTED: .*does not support scans.*; use [^\n]*\n$/,
+    );
   });
 });
 
@@ -141,7 +143,7 @@ describe("a module that fails to load", () => {
     const argv = ["engines", "--engines", file("syntax.ts"), ...data()];
     const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 70 });
-    expect(stderr).toContain("does not load: Expression expected;");
+    expect(stderr).toContain(`cannot load engine ${file("syntax.ts")}: Expression expected;`);
     expect(stderr).toMatch(/ \(at \S+\/syntax\.ts:2\)\n$/);
   });
 

@@ -38,7 +38,9 @@ interface Session {
   context: State | undefined;
   seen: ReturnType<StalenessOracle["endRead"]> | undefined;
   found: State;
+  /** The numbers of this session's own writes. */
   readonly own: Set<number>;
+  /** The numbers of the writes that this session's reads have observed. */
   readonly read: Set<number>;
 }
 

@@ -77,7 +77,7 @@ test("a stale read is shown with the two writes that prove it stale", () => {
   expect(example).toEqual([
     expect.stringMatching(/^0\.\d{6} s to 0\.\d{6} s: client 0 writes w183 to user3$/),
     expect.stringMatching(/client 0 writes w193 to user3$/),
-    expect.stringMatching(/client 2 reads user3 and finds w183$/),
+    expect.stringMatching(/client 2 reads w183 from user3$/),
   ]);
 });
 

@@ -146,7 +146,7 @@ const SWEEPS = [
   ["ymmr", 2, 1, 1, [159, 201], 202],
 ] as const;
 
-describe("the paper's t comes of its sweep: the first of many noisy points over 99.9 %", () => {
+describe("the paper's t is the first noisy point of its sweep that exceeds 99.9 %", () => {
   const DRAWS = 50_000;
   const SWEPT = 600;
 

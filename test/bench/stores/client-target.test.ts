@@ -162,10 +162,10 @@ describe("one operation on a cluster", () => {
       const target = targetOf(cluster, workload);
       for (const value of ["b", "c", "a"]) await cluster.client.put("ycsb", KEY, bytes(value));
       expect(await drive(target, operationOf(OperationKind.read))).toBe(Outcome.ok);
-      expect(target.notes!()).toEqual(["1 read found several siblings, at most 3 of a key"]);
+      expect(target.notes!()).toEqual(["1 read returned multiple siblings, at most 3 per key"]);
       expect(await drive(target, operationOf(OperationKind.update, "d"))).toBe(Outcome.ok);
       expect(await drive(target, operationOf(OperationKind.read))).toBe(Outcome.ok);
-      expect(target.notes!()).toEqual(["2 reads found several siblings, at most 3 of a key"]);
+      expect(target.notes!()).toEqual(["2 reads returned multiple siblings, at most 3 per key"]);
       const { values } = await cluster.client.get("ycsb", KEY);
       expect(values.map(text)).toEqual(["d"]);
     });

@@ -21,7 +21,7 @@ test.each(["", "localhost", "http://localhost:7101", "127.0.0.1:7101,"])(
   async (addresses) => {
     const refusal = {
       code: "CLUSTER_SETTINGS",
-      message: expect.stringContaining("use HOST:PORT"),
+      message: expect.stringContaining("expected HOST:PORT"),
     };
     await expect(connectCluster(addresses)).rejects.toMatchObject(refusal);
   },

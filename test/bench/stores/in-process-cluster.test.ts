@@ -116,9 +116,7 @@ describe("an in-process cluster", () => {
 
   test("rejects engines that a node cannot run on", async () => {
     const engine = await loadEngine("null");
-    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(
-      /does not persist data/,
-    );
+    expect(() => createClusterModule(engine, CLUSTER, systemTimer)).toThrow(/require persistence/);
     const memory = await loadEngine("memory");
     const { supports, name } = createClusterModule(
       memory,

@@ -43,7 +43,7 @@ describe("a measured cluster", () => {
   });
 
   test.each<[Partial<MeasuredCluster>, RegExp]>([
-    [{ read: { count: 4 } }, /R 4 is over N 3/],
+    [{ read: { count: 4 } }, /R 4 exceeds N 3/],
     [{ write: { count: 0 } }, /W 0/],
     [{ read: { level: "ANY" } }, /ANY/],
     [{ nodes: { dc1: 2 }, replicas: { dc1: 2 }, write: { level: "THREE" } }, /THREE/],

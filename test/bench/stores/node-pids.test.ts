@@ -91,7 +91,7 @@ describe("stopAll names a node that it cannot stop, and stops the other nodes", 
       throw Object.assign(new Error("kill EPERM"), { code: "EPERM" });
     });
     const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, is another user's: stop it as that user`;
+    const what = `n1 (process ${other.pid}) belongs to another user: stop it as that user`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
     expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
@@ -99,7 +99,7 @@ describe("stopAll names a node that it cannot stop, and stops the other nodes", 
   test("if the node survives SIGKILL", async () => {
     onSignal(() => true);
     const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1, process ${other.pid}, was killed but has not exited`;
+    const what = `n1 (process ${other.pid}) was killed but has not exited`;
     await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
     expect(findNodePid(dir, "n2")).toBeUndefined();
   });

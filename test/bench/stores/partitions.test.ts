@@ -1,6 +1,6 @@
-// A real cluster on machines of their own, with TLS: one after the other is cut off from all others
-// and comes back, while clients write. Nothing that was acknowledged is lost. It takes minutes, and
-// so is a nightly test.
+// Runs a real cluster with TLS, each node in its own network namespace. One node at a time is
+// partitioned from the others and then reconnected, while clients write. No acknowledged write may
+// be lost. The test takes minutes, so it runs nightly.
 
 import type { ChildProcess } from "node:child_process";
 import fs from "node:fs";
@@ -25,12 +25,12 @@ const PORT = 7101;
 
 interface Cluster {
   readonly addresses: readonly string[];
-  /** Of a client that may write. */
+  /** The credentials of a client with write permission. */
   readonly credentials: ChannelCredentials;
   stop(): void;
 }
 
-/** A node on each machine, each with a certificate of its own. */
+/** Starts one node in each namespace, each with its own certificate. */
 async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
   const write = (name: string, text: string): string => {
     fs.writeFileSync(path.join(dir, name), text);
@@ -78,7 +78,7 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
 test.skipIf(!isNightly)("nightly: fifty partitions lose no acknowledged write", async () => {
   const machines = Namespaces.open(NODES);
   if (machines === undefined) {
-    process.stdout.write("network namespaces are not permitted here: no cable was pulled\n");
+    process.stdout.write("skipped: network namespaces are not permitted on this machine\n");
     return;
   }
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-partitions-"));
@@ -99,7 +99,7 @@ test.skipIf(!isNightly)("nightly: fifty partitions lose no acknowledged write", 
     await counters.stop();
     close();
     const { writes, failures } = counters;
-    const told = `${CUTS} cuts, ${writes} writes, failed: ${JSON.stringify(failures)}`;
+    const told = `${CUTS} partitions, ${writes} writes, failed: ${JSON.stringify(failures)}`;
     process.stdout.write(`seed ${SEED}: ${told}\n`);
     expect(counters.lost).toEqual([]);
   } finally {

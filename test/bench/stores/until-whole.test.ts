@@ -1,4 +1,4 @@
-// Nodes that say of themselves whom they reach, and whoever waits for all of them.
+// Tests waitForClusterReady with fake nodes that report which peers they cannot reach.
 
 import { afterEach, expect, test } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
@@ -6,7 +6,7 @@ import { waitForClusterReady } from "../../../bench/stores/process-cluster.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 
-/** Nobody waits for longer than a turn. */
+/** A timer that fires on the next event-loop tick, whatever the delay. */
 const timer: Timer = {
   ...systemTimer,
   after: (_delayNs, callback) => {
@@ -26,7 +26,7 @@ interface Says {
   readonly lacking?: readonly string[];
 }
 
-/** Its answers in their order; the last stays. */
+/** Starts a node that returns the given statuses in order, and then repeats the last. */
 async function nodeThat(node: string, ...says: Says[]) {
   const server = new GrpcServer({
     access: new Access(undefined, false),
@@ -36,34 +36,34 @@ async function nodeThat(node: string, ...says: Says[]) {
     onRefused: () => {},
   });
   servers.push(server);
-  let asked = 0;
+  let requests = 0;
   server.serve("Admin", {
     status: (_: unknown, done: (error: null, response: object) => void) => {
-      done(null, { node, ...says[Math.min(asked++, says.length - 1)] });
+      done(null, { node, ...says[Math.min(requests++, says.length - 1)] });
     },
   });
   return {
     id: node,
     address: `127.0.0.1:${await server.listen("127.0.0.1:0")}`,
-    asked: () => asked,
+    countRequests: () => requests,
   };
 }
 
-test("nodes are waited for until they reach each other and lack nothing", async () => {
+test("waits until all nodes reach each other and have finished rebuilding", async () => {
   const first = await nodeThat("n1", { unreached: ["n2"] }, { lacking: ["data"] }, {});
   const nodes = [first, await nodeThat("n2", {})];
   expect(await waitForClusterReady(timer, nodes, () => false)).toEqual([]);
-  expect(first.asked()).toBe(3);
+  expect(first.countRequests()).toBe(3);
 });
 
-test("what keeps nodes apart is told in the end, but not of those that have ended", async () => {
+test("reports the remaining problems at the timeout, except for exited nodes", async () => {
   const first = await nodeThat("n1", { unreached: ["n2", "n3"] });
   const silent = { id: "n2", address: (await nodeThat("n2")).address };
   const ended = { id: "n3", address: silent.address };
   servers.at(-1)!.close();
   const nodes = [first, silent, ended];
   expect(await waitForClusterReady(timer, nodes, (id) => id === "n3")).toEqual([
-    "n1 does not reach n2",
-    "n2 does not answer",
+    "n1 cannot reach n2",
+    "n2 is not responding",
   ]);
 });

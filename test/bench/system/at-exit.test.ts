@@ -8,7 +8,7 @@ import { DataDir } from "../../../bench/system/data-dir.ts";
 
 const SOURCE = new URL("../../../bench/system/at-exit.ts", import.meta.url).href;
 
-test("folders and processes of many runs add one listener, and leave none", () => {
+test("many data directories share one exit listener, which is removed afterwards", () => {
   const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-exit-"));
   const before = process.listenerCount("exit");
   const dirs = Array.from({ length: EventEmitter.defaultMaxListeners + 1 }, () => {
@@ -23,7 +23,7 @@ test("folders and processes of many runs add one listener, and leave none", () =
   expect(process.listenerCount("exit")).toBe(before);
 });
 
-test("at the end the latest comes first, without what was taken back", () => {
+test("exit callbacks run in reverse order, and cancelled callbacks do not run", () => {
   const script = `
     import { atExit } from ${JSON.stringify(SOURCE)};
     atExit(() => console.log("folder"));

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createChildEnvironment } from "../../../bench/system/child-environment.ts";
 
-test("children get the caller's variables, except those that would break or slow them", () => {
+test("child processes inherit the environment, except what would break or slow them", () => {
   const given = Object.freeze({
     HOME: "/data",
     NODE_OPTIONS: "--input-type module --max-semi-space-size=64",

@@ -8,7 +8,7 @@ import { canLimitMemory, MemoryGroup } from "../../../bench/system/memory-group.
 
 const MIB = 2 ** 20;
 
-/** Holds so many megabytes, and says so. */
+/** A script that allocates the given number of megabytes, and prints the size. */
 const HOLD = "console.log(Buffer.alloc(Number(process.argv[1]) * 2 ** 20, 1).length)";
 
 async function hold(megabytes: number, enter: (words: string[]) => string[]) {
@@ -18,14 +18,14 @@ async function hold(megabytes: number, enter: (words: string[]) => string[]) {
 }
 
 test.runIf(canLimitMemory())(
-  "a process that needs more than its limit is ended (needs control groups)",
+  "a process that exceeds its memory limit is killed (needs control groups)",
   async () => {
     const group = new MemoryGroup(150 * MIB);
     const enter = (words: string[]) => group.wrapCommand(words);
     expect(await hold(10, enter)).toBe(0);
     expect(group.describeOomKill()).toBeUndefined();
     expect(await hold(300, enter)).toBe("SIGKILL");
-    expect(group.describeOomKill("n1")).toContain("n1 needs more memory than its limit of 150 MiB");
+    expect(group.describeOomKill("n1")).toContain("n1 exceeded its memory limit of 150 MiB");
     expect(group.readPeakBytes()).toBeLessThanOrEqual(150 * MIB);
     group.limit(600 * MIB);
     expect(await hold(300, enter)).toBe(0);
@@ -34,7 +34,7 @@ test.runIf(canLimitMemory())(
   },
 );
 
-test("groups of killed runs are removed, and those of runs that are alive stay", () => {
+test("control groups of killed runs are removed, and those of live runs are kept", () => {
   const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-groups-"));
   try {
     const { pid: ended } = spawnSync(process.execPath, ["--version"]);

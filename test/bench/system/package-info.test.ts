@@ -6,8 +6,8 @@ import { expect, test } from "vitest";
 import { computeSha256, getGitState } from "../../../bench/system/package-info.ts";
 
 test.each([
-  ["differs from its commit by a changed file", "source.ts", true],
-  ["does not differ from it by a file that is kept beside", "mine.yaml", false],
+  ["with a modified tracked file is dirty", "source.ts", true],
+  ["with only an untracked file is not dirty", "mine.yaml", false],
 ])("a checkout %s", (_, written, gitDirty) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-git-"));
   const git = (...words: string[]) => {

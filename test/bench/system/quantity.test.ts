@@ -1,5 +1,5 @@
-// 100.000 is a hundred in one country and a hundred thousand in the next: wherever a count, a rate
-// or a size is asked for, it is refused with both readings.
+// "100.000" means a hundred in some countries and a hundred thousand in others. Wherever a count,
+// rate or size is expected, such a number is rejected, and the error shows both readings.
 
 import { describe, expect, test } from "vitest";
 import { parseMetrics } from "../../../bench/cli/commands/gate/flags.ts";
@@ -16,7 +16,7 @@ import {
 import { makeRow } from "../../reports/fixture.ts";
 import { planned } from "../plan/plans.ts";
 
-/** Rates: what is written, and its value or what the refusal says. */
+/** Rates as written, each with its value or the expected error message. */
 const RATES: readonly (readonly [string, number | string])[] = [
   ["100", 100],
   ["99.5", 99.5],
@@ -24,20 +24,20 @@ const RATES: readonly (readonly [string, number | string])[] = [
   ["0.500", 0.5],
   ["1.000e5", 1e5],
   ["1.5k", 1500],
-  ["100.000", '"100.000" can mean 100 or 100000: write one of the two'],
-  ["1000.000", '"1000.000" can mean 1000 or 1000000: write one of the two'],
-  ["12.500", '"12.500" can mean 12.5 or 12500: write one of the two'],
-  ["10.000k", '"10.000k" can mean 10k or 10000k: write one of the two'],
-  ["1.500.000", '"1.500.000" has a sign between the thousands: write 1500000'],
+  ["100.000", '"100.000" could mean 100 or 100000; write one of these'],
+  ["1000.000", '"1000.000" could mean 1000 or 1000000; write one of these'],
+  ["12.500", '"12.500" could mean 12.5 or 12500; write one of these'],
+  ["10.000k", '"10.000k" could mean 10k or 10000k; write one of these'],
+  ["1.500.000", '"1.500.000" has a thousands separator; write 1500000'],
 ];
 
 const COMMAS: typeof RATES = [
-  ["100,000", '"100,000" can mean 100 or 100000: write one of the two'],
-  ["1,500,000", '"1,500,000" has a sign between the thousands: write 1500000'],
-  ["0,5", '"0,5" has a decimal comma: write 0.5'],
+  ["100,000", '"100,000" could mean 100 or 100000; write one of these'],
+  ["1,500,000", '"1,500,000" has a thousands separator; write 1500000'],
+  ["0,5", '"0,5" has a decimal comma; write 0.5'],
 ];
 
-/** Either the value or the message of an error. */
+/** Returns the result of `read`, or the message of the error that it throws. */
 function result<T>(read: () => T): T | string {
   try {
     return read();
@@ -49,18 +49,18 @@ function result<T>(read: () => T): T | string {
 const expected = (value: number | string) =>
   typeof value === "number" ? value : expect.stringContaining(value);
 
-describe("a rate", () => {
-  test.each([...RATES, ...COMMAS])("--rate %s", (text, value) => {
+describe("a rate is parsed, or rejected as ambiguous", () => {
+  test.each([...RATES, ...COMMAS])("in a flag: --rate %s", (text, value) => {
     expect(result(() => parseRate("--rate", text, { min: 0 }))).toEqual(expected(value));
   });
 
-  test.each(RATES)("as a limit of a gate: %s", (text, value) => {
+  test.each(RATES)("in a gate limit: %s", (text, value) => {
     const limit = result(() => parseMetrics([`opsPerSec > ${text}`], "--metrics")[0]!.limit?.value);
-    // A limit has no exponent.
+    // Gate limits do not support exponents.
     if (!text.includes("e")) expect(limit).toEqual(expected(value));
   });
 
-  test.each([...RATES, ...COMMAS])("as a wish: operations > %s", (text, value) => {
+  test.each([...RATES, ...COMMAS])("in a requirement: operations > %s", (text, value) => {
     const wishes = parseRequirements(`operations > ${text}, memory < 1 GB`);
     if (typeof value === "string") {
       expect(wishes).toEqual({ error: expect.stringContaining(value) });
@@ -84,35 +84,37 @@ describe("a rate", () => {
 test.each<[string, number | string]>([
   ["10000", 10_000],
   ["1.25M", 1_250_000],
-  ["10.000", '"10.000" can mean 10 or 10000: write one of the two'],
-  ["10.500", '"10.500" has a sign between the thousands: write 10500'],
-  ["10.500k", '"10.500k" can mean 10.5k or 10500k: write one of the two'],
-  ["12.345", '"12.345" has a sign between the thousands: write 12345'],
-  ["10 000", '"10 000" has a sign between the thousands: write 10000'],
-  ["10'000", '"10\'000" has a sign between the thousands: write 10000'],
-  ["1.5", '"1.5" is not a whole number'],
-])("a count: %s", (text, value) => {
+  ["10.000", '"10.000" could mean 10 or 10000; write one of these'],
+  ["10.500", '"10.500" has a thousands separator; write 10500'],
+  ["10.500k", '"10.500k" could mean 10.5k or 10500k; write one of these'],
+  ["12.345", '"12.345" has a thousands separator; write 12345'],
+  ["10 000", '"10 000" has a thousands separator; write 10000'],
+  ["10'000", '"10\'000" has a thousands separator; write 10000'],
+  ["1.5", '"1.5" is not an integer'],
+])("the count %s is parsed, or rejected with the reason", (text, value) => {
   expect(result(() => parseCount("--records", text, { min: 0 }))).toEqual(expected(value));
 });
 
-test("sizes and settings of engines too", () => {
+test("ambiguous sizes and engine settings are rejected too", () => {
   const size = () => parseBytes("--data", "1.000 MB", { min: 0 });
-  expect(size).toThrow('--data "1.000 MB" can mean 1MB or 1000MB: write one of the two');
+  expect(size).toThrow('--data "1.000 MB" could mean 1MB or 1000MB; write one of these');
   const setting = () => parseSettings(["lsm.memtableBytes=4.000"], ["lsm"]);
-  expect(setting).toThrow('"4.000" can mean 4 or 4000');
+  expect(setting).toThrow('"4.000" could mean 4 or 4000');
 });
 
-test("a setting with two values is refused, and one that is repeated is not", () => {
+test("a setting given twice is rejected, unless both values are equal", () => {
   const parse = (...values: string[]) =>
     parseSettings(
       values.map((value) => `lsm.memtableBytes=${value}`),
       ["lsm"],
     );
-  expect(() => parse("4MiB", "8MiB")).toThrow("--setting lsm.memtableBytes has two values");
+  expect(() => parse("4MiB", "8MiB")).toThrow(
+    "--setting lsm.memtableBytes has more than one value",
+  );
   expect(parse("4MiB", "4096k").get("lsm")).toEqual({ memtableBytes: 2 ** 22 });
 });
 
-test("settings of our engines take lists; a text for another one keeps its commas", () => {
+test("settings of built-in engines are lists; a custom engine's text keeps its commas", () => {
   const given = ["memtableBytes=4MiB,8MiB", "compress=true,false", "names=a,b", "blockBytes=4,096"];
   const lists = parseSettingLists(
     given.map((setting) => `lsm.${setting}`),
@@ -140,11 +142,11 @@ test.each([
   ["2,5ms", ["2,5ms"]],
   ["12,5%", ["12,5%"]],
   ["50%,95%", ["50%", "95%"]],
-])("values of a flag: %s", (text, values) => {
+])("the flag value %s is split only at commas that separate values", (text, values) => {
   expect(parseValues("--value", text)).toEqual(values);
 });
 
-test("shares and latencies keep their digits", () => {
+test("fractions and latencies with three decimals are not ambiguous", () => {
   expect(parseNumber("--skew", "1.000", { min: 0 })).toBe(1);
   expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
   const [wish] = parseRequirements("p99 < 5.000 ms") as Exclude<
@@ -159,7 +161,7 @@ test("shares and latencies keep their digits", () => {
   expect(verdicts).toEqual(["kept", "broken"]);
 });
 
-test("a comma in a list of metrics is told, and not taken for a metric", () => {
+test("a thousands comma in a list of metrics is explained, not read as a metric", () => {
   const metrics = () => parseMetrics(["opsPerSec > 100", "000"], "--metrics");
-  expect(metrics).toThrow("a comma begins the next one, so write 10,000 as 10000");
+  expect(metrics).toThrow("commas separate metrics, so write 10,000 as 10000");
 });

@@ -19,7 +19,10 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Runs the code, and kills its process. Resolves when all that it has started has ended too. */
+/**
+ * Runs the code in a child process, and kills that process. Resolves once all of its descendants
+ * have exited too.
+ */
 async function runAndKill(code: string): Promise<void> {
   const program = `
     import { spawn } from "node:child_process";
@@ -41,7 +44,7 @@ async function runAndKill(code: string): Promise<void> {
 }
 
 describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", () => {
-  test("a suspended process ends, with those that it has started", async () => {
+  test("the reaper kills a suspended child process and its descendants", async () => {
     await runAndKill(`
       const child = spawn("/bin/sh", ["-c", "sleep 900 & echo; wait"], { detached: true });
       killOnExit(child, "group");
@@ -49,7 +52,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
       child.kill("SIGSTOP");`);
   });
 
-  test("only registered folders are removed, whatever characters their paths have", async () => {
+  test("the reaper removes only registered directories, whatever their names", async () => {
     const names = ["a b", "*", "it's", '"', "a\nb", "$(touch x)", "`touch x`", "\\n", "%s", "ü"];
     const kept = ["a", "b", "released"];
     for (const name of [...names, ...kept]) fs.mkdirSync(path.join(dir, name));
@@ -61,7 +64,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
     expect(fs.readdirSync(dir).sort()).toEqual(kept);
   });
 
-  test("the parents that were created for data are removed if they are empty", async () => {
+  test("the reaper removes the parents created for data if they are empty", async () => {
     await runAndKill(`
       new DataDir("empty/deep");
       new DataDir("empty/deep");
@@ -72,7 +75,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("after kill -9 (needs /proc)", 
   });
 });
 
-test("the last of two concurrent runs removes the parent that the first has created", () => {
+test("the last of two concurrent runs removes the parent that the first created", () => {
   const parent = path.join(dir, "results");
   const both = [new DataDir(parent), new DataDir(parent)];
   for (const each of both) each.close();

@@ -7,7 +7,7 @@ import {
 } from "../../../bench/system/without-passwords.ts";
 
 test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
-  "no trace of %s is left",
+  "the password %s is removed from addresses, flags and JSON",
   (password) => {
     const address = `redis://me:${password}@10.0.0.1:6379/0`;
     expect(redactPasswords(address)).toBe("redis://10.0.0.1:6379/0");
@@ -20,7 +20,7 @@ test.each(["hunter2", "o'neil", 'a"b', "a b", "a/b", "a@b"])(
   },
 );
 
-test("a password may be a parameter of an address", () => {
+test("a password in a query parameter is redacted", () => {
   expect(redactPasswords("postgres://me@host/x?password=hunter2&sslmode=require")).toBe(
     "postgres://host/x?password=***&sslmode=require",
   );
@@ -29,7 +29,7 @@ test("a password may be a parameter of an address", () => {
   );
 });
 
-test("text without an address stays", () => {
+test("text without credentials is unchanged", () => {
   expect(redactPasswords("NAME@HOST:7101 and redis://host")).toBe(
     "NAME@HOST:7101 and redis://host",
   );

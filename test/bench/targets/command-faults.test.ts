@@ -1,5 +1,5 @@
-// Goal: a command hurts a store at its time, and whatever happens then, it is undone, and the run
-// says what went wrong. The commands are scripts that write into a file.
+// Goal: a command fault runs at its scheduled time and is undone whatever happens next, and the run
+// reports any failure. The commands in these tests are scripts that append to a log file.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -21,38 +21,41 @@ import { cli } from "../cli/run-cli.ts";
 let dir: string;
 let said: string;
 
-/** Writes its argument down; `fail` ends it with an error, and `hang` lets it wait for SIGTERM. */
+/**
+ * Appends its argument to the log. With `fail` it then exits with an error, and with `hang` it
+ * waits for SIGTERM.
+ */
 const SCRIPT = `import fs from "node:fs";
-const [file, word, how, ...rest] = process.argv.slice(2);
+const [file, label, mode, ...rest] = process.argv.slice(2);
 process.on("SIGTERM", () => {
-  fs.appendFileSync(file, word + " stopped\\n");
+  fs.appendFileSync(file, label + " stopped\\n");
   process.exit(0);
 });
-if (how === "hang") setInterval(() => {}, 1000);
-fs.appendFileSync(file, word + "\\n");
-if (how === "fail") {
-  console.error("no such server, said " + rest.at(-1) + "\\nsecond line");
+if (mode === "hang") setInterval(() => {}, 1000);
+fs.appendFileSync(file, label + "\\n");
+if (mode === "fail") {
+  console.error("no such server, got " + rest.at(-1) + "\\nsecond line");
   process.exitCode = 3;
 }
 `;
 
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-commands-"));
-  fs.writeFileSync(path.join(dir, "say.mjs"), SCRIPT);
+  fs.writeFileSync(path.join(dir, "log.mjs"), SCRIPT);
 });
 beforeEach(() => {
-  said = path.join(dir, "said");
+  said = path.join(dir, "commands.log");
   fs.writeFileSync(said, "");
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-const say = (...words: string[]) => [process.execPath, path.join(dir, "say.mjs"), said, ...words];
+const say = (...words: string[]) => [process.execPath, path.join(dir, "log.mjs"), said, ...words];
 const lines = () => fs.readFileSync(said, "utf8").trim().split("\n");
 const until = (...expected: string[]) => {
   return vi.waitFor(() => expect(lines()).toEqual(expected), { timeout: 600_000 });
 };
 
-/** Time passes when the test says so. */
+/** A timer whose callbacks fire only when the test triggers them. */
 class ManualTimer implements Timer {
   readonly microtask = systemTimer.microtask;
   readonly nextTurn = systemTimer.nextTurn;
@@ -67,7 +70,7 @@ class ManualTimer implements Timer {
     };
   }
 
-  /** Calls back who waits for so long, once there is somebody. */
+  /** Waits until a callback with the given delay is scheduled, and then fires it. */
   async pass(seconds: number): Promise<void> {
     const find = () => this.#waiting.findIndex((each) => each.seconds === seconds);
     while (find() < 0) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
@@ -101,18 +104,18 @@ function hurting(faults: readonly Partial<RunFault>[], judged?: CheckedStore) {
   return { timer, interrupt, warnings, others, target, recovered: () => target.recover!() };
 }
 
-test("a command runs at its time, and another one undoes it", async () => {
+test("a command runs at its scheduled time, and its undo command runs later", async () => {
   const kill = { kind: "kill", of: ["n1"] } as const;
-  const run = hurting([{ run: say("hurt"), forMs: 3000, undo: say("healed") }, kill]);
+  const run = hurting([{ run: say("injected"), forMs: 3000, undo: say("healed") }, kill]);
   expect(run.others).toMatchObject([kill]);
   await run.timer.pass(5);
   await run.timer.pass(3);
-  await until("hurt", "healed");
+  await until("injected", "healed");
   await run.recovered();
-  expect(lines()).toEqual(["hurt", "healed"]);
+  expect(lines()).toEqual(["injected", "healed"]);
 });
 
-test("at the end the rest is undone, the latest first, and nothing else begins", async () => {
+test("recovery undoes active faults in reverse order, and starts no new ones", async () => {
   const run = hurting([
     { run: say("a"), undo: say("a healed") },
     { atMs: 6000, run: say("b"), forMs: 9000, undo: say("b healed") },
@@ -126,35 +129,38 @@ test("at the end the rest is undone, the latest first, and nothing else begins",
 });
 
 test.each([
-  [["x", "fail", "--password", "hunter2"], "ended with exit code 3: no such server, said ***"],
-  [["x", "fail", "redis://me:hunter2@host"], "ended with exit code 3: no such server, said redis"],
-])("%j fails the run with its code and first error, and is undone", async (words, message) => {
-  const run = hurting([{ run: say(...words), undo: say("healed") }]);
-  await run.timer.pass(5);
-  await until("x");
-  const error: Error = await run.recovered().catch((thrown) => thrown);
-  expect(error).toMatchObject({ code: "STORE_COMMAND" });
-  expect(error.message).toContain(message);
-  expect(error.message).not.toMatch(/hunter2|second line/);
-  expect(lines()).toEqual(["x", "healed"]);
-});
+  [["x", "fail", "--password", "hunter2"], "failed with exit code 3: no such server, got ***"],
+  [["x", "fail", "redis://me:hunter2@host"], "failed with exit code 3: no such server, got redis"],
+])(
+  "%j fails the run with its exit code and first error line, and is undone",
+  async (words, message) => {
+    const run = hurting([{ run: say(...words), undo: say("healed") }]);
+    await run.timer.pass(5);
+    await until("x");
+    const error: Error = await run.recovered().catch((thrown) => thrown);
+    expect(error).toMatchObject({ code: "STORE_COMMAND" });
+    expect(error.message).toContain(message);
+    expect(error.message).not.toMatch(/hunter2|second line/);
+    expect(lines()).toEqual(["x", "healed"]);
+  },
+);
 
-test("a program that is not there fails the run", async () => {
+test("a missing program fails the run", async () => {
   const run = hurting([{ run: [path.join(dir, "nothing"), "x"] }]);
   await run.timer.pass(5);
-  await expect(run.recovered()).rejects.toThrow("cannot be started (ENOENT): there is no such");
+  await expect(run.recovered()).rejects.toThrow("cannot be started (ENOENT): program not found");
 });
 
-test("a command that does not end is ended, and fails the run", async () => {
+test("a command that times out is terminated, and fails the run", async () => {
   const run = hurting([{ run: say("x", "hang"), undo: say("healed") }]);
   await run.timer.pass(5);
   await until("x");
   await run.timer.pass(60);
-  await expect(run.recovered()).rejects.toThrow("did not end within 60 s");
+  await expect(run.recovered()).rejects.toThrow("timed out after 60 s");
   expect(lines()).toEqual(["x", "x stopped", "healed"]);
 });
 
-test("Ctrl-C ends a command, and undoes it at once", async () => {
+test("Ctrl-C terminates a command, and undoes it immediately", async () => {
   const run = hurting([{ run: say("x", "hang"), undo: say("healed") }]);
   await run.timer.pass(5);
   await until("x");
@@ -164,16 +170,16 @@ test("Ctrl-C ends a command, and undoes it at once", async () => {
   expect(run.warnings).toEqual([]);
 });
 
-test("what cannot be undone is told, also when there is no row for it", async () => {
+test("a failed undo causes a warning, even if the run was interrupted", async () => {
   const run = hurting([{ run: say("x"), undo: say("y", "fail") }]);
   await run.timer.pass(5);
   await until("x");
   run.interrupt.abort();
   await expect(run.recovered()).rejects.toThrow("exit code 3");
-  expect(run.warnings.join()).toMatch(/^a fault is not undone, see to it: .*exit code 3/);
+  expect(run.warnings.join()).toMatch(/^cannot undo a fault: .*exit code 3.*; undo it manually$/);
 });
 
-test("a run that fails undoes its commands too", async () => {
+test("a run that fails also undoes its commands", async () => {
   const run = hurting([{ run: say("x"), undo: say("healed") }]);
   await run.timer.pass(5);
   await until("x");
@@ -181,7 +187,7 @@ test("a run that fails undoes its commands too", async () => {
   expect(lines()).toEqual(["x", "healed"]);
 });
 
-test("a process that ends at once leaves nothing hurt, and no command running", async () => {
+test("process.exit() undoes the faults, and leaves no command running", async () => {
   const source = pathToFileURL(path.resolve("bench/targets/command-faults.ts"));
   const timer = pathToFileURL(path.resolve("bench/measure/timer.ts"));
   const faults = [
@@ -202,13 +208,13 @@ setInterval(() => {
   const file = path.join(dir, "exits.mjs");
   fs.writeFileSync(file, script);
   expect(spawnSync(process.execPath, [file], { stdio: "inherit" }).status).toBe(7);
-  // Killed, the command that hangs had no time to say that it stopped.
+  // The hanging command was killed, so it had no chance to log that it stopped.
   await vi.waitFor(() => expect(lines()[2]).toBe("healed"), { timeout: 600_000 });
   expect(lines().slice(0, 2).sort()).toEqual(["x", "y"]);
 });
 
-test("the run waits until the store answers, for as long as it says", async () => {
-  const silent = Object.assign(new Error("nobody there"), { code: "STORE_LOST" });
+test("recovery waits for the store to respond, for at most 60 s", async () => {
+  const silent = Object.assign(new Error("connection refused"), { code: "STORE_LOST" });
   let refusals = 2;
   const client = {
     get: async () => {
@@ -216,7 +222,7 @@ test("the run waits until the store answers, for as long as it says", async () =
     },
     codeOf: ({ code }: typeof silent) => code,
   };
-  const oracle = { written: () => [{ key: new Uint8Array([1]) }].values() };
+  const oracle = { listWrittenKeys: () => [{ key: new Uint8Array([1]) }].values() };
   const judged = { client, oracle } as unknown as CheckedStore;
   const patient = hurting([{ run: say("x") }], judged);
   const waited = patient.recovered();
@@ -227,14 +233,14 @@ test("the run waits until the store answers, for as long as it says", async () =
   refusals = Number.POSITIVE_INFINITY;
   const late = hurting([{ run: say("x") }], judged);
   const failed = expect(late.recovered()).rejects.toThrow(
-    "the store does not answer 60 s after the last fault (nobody there)",
+    "the store is still not responding 60 s after the last fault (connection refused)",
   );
   await late.timer.pass(60);
   await late.timer.pass(0.1);
   await failed;
 });
 
-test("nothing runs without --allow-commands, and --dry-run shows every word", async () => {
+test("commands require --allow-commands, and --dry-run shows every argument", async () => {
   const file = path.join(dir, "commands.yaml");
   const [node, script] = say();
   const words = `[${node}, ${script}, ${said}, "it's", 010, no, "", --password, hunter2]`;
@@ -248,13 +254,13 @@ faults: [{kind: command, run: ${words}, at: 1s, for: 2s, undo: [true]}]
   const refused = await cli("run", file, "--out", path.join(dir, "out"));
   expect(refused).toMatchObject({ exit: 64, out: "" });
   const shown = `${node} ${script} ${said} 'it'\\''s' 010 no '' --password`;
-  expect(refused.err).toContain(`would run \`${shown} '***'\`, \`true\`: give --allow-commands`);
+  expect(refused.err).toContain(`would run \`${shown} '***'\`, \`true\`; use --allow-commands`);
   expect(fs.existsSync(path.join(dir, "out"))).toBe(false);
   const dry = await cli("run", file, "--dry-run");
   expect(dry.out.replaceAll("\u202f", " ")).toContain(
     `\n  at 1.00 s: ${shown} hunter2\n  2.00 s later: true\n`,
   );
-  // A plan as JSON is kept by who asks for it.
+  // A JSON plan is likely to be saved, so its passwords are redacted.
   const plan = await cli("run", file, "--dry-run", "--json");
   expect(plan).toMatchObject({ exit: 0, out: expect.not.stringContaining("hunter2") });
   expect(lines()).toEqual([""]);

@@ -1,5 +1,5 @@
-// Goal: an experiment measures another database, hurts its servers, and tells which
-// acknowledged writes are gone. What it stores has no password.
+// Goal: an experiment measures an external database, injects faults into its servers, and reports
+// which acknowledged writes were lost. Its output files contain no passwords.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -14,7 +14,7 @@ import { cli } from "../cli/run-cli.ts";
 let dir: string;
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-store-target-"));
-  // As root, PostgreSQL runs as somebody else.
+  // When the tests run as root, PostgreSQL runs as another user.
   fs.chmodSync(dir, 0o711);
 });
 afterAll(async () => {
@@ -40,11 +40,13 @@ function filesWith(text: string, folder: string): string[] {
   });
 }
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  test("a primary that was cut off dies: WAIT keeps what it acknowledged", async () => {
-    const { rows, text, out } = await runFile(
-      "hurt",
-      `store: {start: redis, replicas: 1, writes: [async, WAIT 1]}
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "an experiment on Redis (needs redis-server)",
+  () => {
+    test("a failover to a stale replica loses async writes, but none with WAIT", async () => {
+      const { rows, text, out } = await runFile(
+        "failover",
+        `store: {start: redis, replicas: 1, writes: [async, WAIT 1]}
 workload:
   name: workloada
   records: 100
@@ -57,63 +59,63 @@ faults:
   - {kind: kill, of: redis-1, at: 1s}
   - {kind: promote, of: redis-2, at: 1100ms}
 `,
-      "--histories",
-    );
-    const of = (writes: string): Row => rows.find((row) => row.cluster?.writes === writes)!;
-    expect(of("async").staleness!.gone).toBeGreaterThan(0);
-    expect(of("async").staleness).toMatchObject({ linearizable: { verdict: false } });
-    expect(of("async").staleness!.goneExample).toHaveLength(2);
-    expect(of("WAIT 1").staleness).toMatchObject({ gone: 0 });
-    expect(text).toMatch(
-      /writes WAIT 1 workloada run 1\. Promised: .* Seen: none of .* are linearizable/,
-    );
-    const histories = fs.readdirSync(path.join(out, "histories"));
-    expect(histories).toHaveLength(2);
-  });
+        "--histories",
+      );
+      const of = (writes: string): Row => rows.find((row) => row.cluster?.writes === writes)!;
+      expect(of("async").staleness!.gone).toBeGreaterThan(0);
+      expect(of("async").staleness).toMatchObject({ linearizable: { verdict: false } });
+      expect(of("async").staleness!.goneExample).toHaveLength(2);
+      expect(of("WAIT 1").staleness).toMatchObject({ gone: 0 });
+      expect(text).toMatch(
+        /writes WAIT 1 workloada run 1\. Promised: .* Observed: none of .* are linearizable/,
+      );
+      const histories = fs.readdirSync(path.join(out, "histories"));
+      expect(histories).toHaveLength(2);
+    });
 
-  test("a replica of a cluster takes over during the run, and the clients find it", async () => {
-    const { rows } = await runFile(
-      "cluster",
-      `store: {start: redis, nodes: 3, replicas: 1, writes: WAIT 1}
+    test("clients follow a Redis Cluster failover during the run", async () => {
+      const { rows } = await runFile(
+        "cluster",
+        `store: {start: redis, nodes: 3, replicas: 1, writes: WAIT 1}
 workload: {name: workloada, records: 100, time: 3s, value: 20}
 load: {clients: 8}
 faults:
   - {kind: kill, of: redis-1, at: 500ms}
   - {kind: promote, of: redis-4, at: 600ms}
 `,
-    );
-    expect(rows[0]).toMatchObject({ engine: "redis-cluster", staleness: { gone: 0 } });
-    expect(rows[0]!.cluster).toMatchObject({ nodes: 6, n: 2, writes: "WAIT 1" });
-    expect(rows[0]!.errors).toBeGreaterThan(0);
-  });
+      );
+      expect(rows[0]).toMatchObject({ engine: "redis-cluster", staleness: { gone: 0 } });
+      expect(rows[0]!.cluster).toMatchObject({ nodes: 6, n: 2, writes: "WAIT 1" });
+      expect(rows[0]!.errors).toBeGreaterThan(0);
+    });
 
-  test("--store asks a store what the file would ask an engine", async () => {
-    const port = await freePort();
-    const own = fs.mkdtempSync(path.join(dir, "server-"));
-    const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", own];
-    await startServer("redis-server", ["--port", `${port}`, ...plain], port);
-    const workload = "{name: workloada, records: 20, operations: 200, value: 20}";
-    const text = `engine: lsm\ntarget: process\nworkload: ${workload}\n`;
-    const { rows } = await runFile("instead", text, "--store", `redis://127.0.0.1:${port}`);
-    expect(rows).toMatchObject([{ engine: "redis", target: "store", errors: 0 }]);
-  });
+    test("--store runs a file's engine workload against the given store instead", async () => {
+      const port = await freePort();
+      const own = fs.mkdtempSync(path.join(dir, "server-"));
+      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", own];
+      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const workload = "{name: workloada, records: 20, operations: 200, value: 20}";
+      const text = `engine: lsm\ntarget: process\nworkload: ${workload}\n`;
+      const { rows } = await runFile("instead", text, "--store", `redis://127.0.0.1:${port}`);
+      expect(rows).toMatchObject([{ engine: "redis", target: "store", errors: 0 }]);
+    });
 
-  test("several processes load it, and nobody judges what one of them saw", async () => {
-    const { rows } = await runFile(
-      "cores",
-      `store: {start: redis}
+    test("with several load generator processes, staleness is not checked", async () => {
+      const { rows } = await runFile(
+        "cores",
+        `store: {start: redis}
 workload: {name: workloada, records: 20, operations: 500, value: 20}
 load: {clients: 4, cores: 2}
 `,
-    );
-    expect(rows[0]).toMatchObject({ operations: 500, errors: 0, cores: 2 });
-    expect(rows[0]!.staleness).toBeUndefined();
-  });
+      );
+      expect(rows[0]).toMatchObject({ operations: 500, errors: 0, cores: 2 });
+      expect(rows[0]!.staleness).toBeUndefined();
+    });
 
-  test("a healthy one loses nothing, and its history is linearizable", async () => {
-    const { rows, out } = await runFile(
-      "healthy",
-      `store: {start: redis}
+    test("a healthy store loses no writes, and its history is linearizable", async () => {
+      const { rows, out } = await runFile(
+        "healthy",
+        `store: {start: redis}
 workload:
   name: workloada
   records: 20
@@ -122,18 +124,25 @@ workload:
   properties: {writeallfields: true}
 load: {clients: 8}
 `,
-      "--histories",
-    );
-    expect(rows[0]).toMatchObject({ errors: 0, staleness: { staleReads: 0, gone: 0 } });
-    const history = path.join(out, "histories", "run-0.jsonl");
-    const judged = await cli("check-history", history, "--model", "register", "--format", "jsonl");
-    expect(judged).toMatchObject({ exit: 0 });
-  });
+        "--histories",
+      );
+      expect(rows[0]).toMatchObject({ errors: 0, staleness: { staleReads: 0, gone: 0 } });
+      const history = path.join(out, "histories", "run-0.jsonl");
+      const judged = await cli(
+        "check-history",
+        history,
+        "--model",
+        "register",
+        "--format",
+        "jsonl",
+      );
+      expect(judged).toMatchObject({ exit: 0 });
+    });
 
-  test("with compare-and-set no update is lost, and each that was outrun reads again", async () => {
-    const { rows } = await runFile(
-      "safe",
-      `store: {start: redis}
+    test("with compare-and-set, conflicting updates are retried and none is lost", async () => {
+      const { rows } = await runFile(
+        "safe",
+        `store: {start: redis}
 workload:
   name: workloadf
   records: 2
@@ -142,24 +151,26 @@ workload:
   properties: {"ringbench.compareandset": [false, true]}
 load: {clients: 4}
 `,
-    );
-    const lost = rows.map(({ factors, staleness, notes }) => {
-      const isSafe = factors!["ringbench.compareandset"] === "true";
-      const isOutrun = notes.some((note) => /\d+ updates read again, since/.test(note));
-      return [isSafe, staleness!.lostUpdates > 0, isOutrun];
+      );
+      const lost = rows.map(({ factors, staleness, notes }) => {
+        const isSafe = factors!["ringbench.compareandset"] === "true";
+        const isOutrun = notes.some((note) =>
+          /\d+ updates were retried after a compare-and-set conflict/.test(note),
+        );
+        return [isSafe, staleness!.lostUpdates > 0, isOutrun];
+      });
+      expect(lost.sort()).toEqual([
+        [false, true, false],
+        [true, false, true],
+      ]);
     });
-    expect(lost.sort()).toEqual([
-      [false, true, false],
-      [true, false, true],
-    ]);
-  });
 
-  test.skipIf(!hasProgram(process.env, ["etcd"]))(
-    "an engine, a cluster, Redis and etcd are in one report (needs etcd)",
-    async () => {
-      const { rows } = await runFile(
-        "all",
-        `workload: {name: workloada, records: 20, operations: 200, value: 20}
+    test.skipIf(!hasProgram(process.env, ["etcd"]))(
+      "an engine, a cluster, Redis and etcd are in one report (needs etcd)",
+      async () => {
+        const { rows } = await runFile(
+          "all",
+          `workload: {name: workloada, records: 20, operations: 200, value: 20}
 durability: group
 parts:
   engine: {engine: lsm}
@@ -167,20 +178,20 @@ parts:
   redis: {store: {start: redis}}
   etcd: {store: {start: etcd}}
 `,
-      );
-      const found = rows.map(
-        ({ engine, errors, durability }) => `${engine} ${durability} ${errors}`,
-      );
-      expect(found.sort()).toEqual([
-        ...["etcd group 0", "lsm group 0", "lsm x3 n3 QUORUM group 0", "redis group 0"],
-      ]);
-    },
-  );
+        );
+        const found = rows.map(
+          ({ engine, errors, durability }) => `${engine} ${durability} ${errors}`,
+        );
+        expect(found.sort()).toEqual([
+          ...["etcd group 0", "lsm group 0", "lsm x3 n3 QUORUM group 0", "redis group 0"],
+        ]);
+      },
+    );
 
-  test("records that expire are not judged, since a lost one looks the same", async () => {
-    const { rows } = await runFile(
-      "expiring",
-      `store: {start: redis}
+    test("expiring records are not checked, since expiry looks like data loss", async () => {
+      const { rows } = await runFile(
+        "expiring",
+        `store: {start: redis}
 workload:
   name: workloada
   records: 20
@@ -188,40 +199,40 @@ workload:
   value: 20
   properties: {"ringbench.expireseconds": 100}
 `,
-    );
-    expect(rows[0]).toMatchObject({ operations: 500, errors: 0 });
-    expect(rows[0]!.staleness).toBeUndefined();
-  });
+      );
+      expect(rows[0]).toMatchObject({ operations: 500, errors: 0 });
+      expect(rows[0]!.staleness).toBeUndefined();
+    });
 
-  test("the password of a store is in no file, and the store is left as it was", async () => {
-    const port = await freePort();
-    const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir, "--requirepass", "hunter2"];
-    await startServer("redis-server", ["--port", `${port}`, ...plain], port);
-    const { out, text } = await runFile(
-      "secret",
-      `store: redis://:hunter2@127.0.0.1:${port}
+    test("no output contains the store's password, and the run leaves no records", async () => {
+      const port = await freePort();
+      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir, "--requirepass", "hunter2"];
+      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const { out, text } = await runFile(
+        "secret",
+        `store: redis://:hunter2@127.0.0.1:${port}
 workload: {name: workloada, records: 20, operations: 200, value: 20}
 `,
-    );
-    expect(filesWith("hunter2", out)).toEqual([]);
-    expect(text).not.toContain("hunter2");
-    const again = await cli("stores", "clear", "--store", `redis://:hunter2@127.0.0.1:${port}`);
-    expect(again.out).toContain("there is no ringbench:ycsb");
-  });
+      );
+      expect(filesWith("hunter2", out)).toEqual([]);
+      expect(text).not.toContain("hunter2");
+      const again = await cli("stores", "clear", "--store", `redis://:hunter2@127.0.0.1:${port}`);
+      expect(again.out).toContain("ringbench:ycsb does not exist");
+    });
 
-  test("a store that runs elsewhere loses its data by a command, which is counted", async () => {
-    const port = await freePort();
-    const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
-    await startServer("redis-server", ["--port", `${port}`, ...plain], port);
-    const script = path.join(dir, "flush.mjs");
-    const flush = `import net from "node:net";
+    test("writes that a command fault erases from an external store count as lost", async () => {
+      const port = await freePort();
+      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
+      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const script = path.join(dir, "flush.mjs");
+      const flush = `import net from "node:net";
 const socket = net.connect(${port}, "127.0.0.1");
 socket.end("FLUSHALL\\r\\n").resume();
 `;
-    fs.writeFileSync(script, flush);
-    const { out, rows } = await runFile(
-      "flushed",
-      `store: redis://127.0.0.1:${port}
+      fs.writeFileSync(script, flush);
+      const { out, rows } = await runFile(
+        "flushed",
+        `store: redis://127.0.0.1:${port}
 workload:
   name: workloada
   records: 100
@@ -233,50 +244,56 @@ faults:
   - {kind: command, run: [${process.execPath}, ${script}, --password, hunter2], at: 500ms}
   - {kind: command, run: [never], at: 1h}
 `,
-      "--allow-commands",
-    );
-    expect(rows[0]!.staleness!.gone).toBeGreaterThan(0);
-    const told = `${process.execPath} ${script} --password '***'`;
-    expect(rows[0]!.faults![0]).toEqual({ kind: "command", atMs: 500, of: [told] });
-    expect(rows[0]!.notes.join()).toContain("the run was over before command never at 1");
-    expect(filesWith("hunter2", out)).toEqual([]);
-  });
-});
+        "--allow-commands",
+      );
+      expect(rows[0]!.staleness!.gone).toBeGreaterThan(0);
+      const told = `${process.execPath} ${script} --password '***'`;
+      expect(rows[0]!.faults![0]).toEqual({ kind: "command", atMs: 500, of: [told] });
+      expect(rows[0]!.notes.join()).toContain(
+        "the run ended before this fault was injected: command never at 1",
+      );
+      expect(filesWith("hunter2", out)).toEqual([]);
+    });
+  },
+);
 
-describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
-  test("a replica that is cut off gives stale reads, and its primary none", async () => {
-    const { rows } = await runFile(
-      "behind",
-      `store: {start: postgres, replicas: 1, reads: [primary, replica], writes: local}
+describe.skipIf(postgresFolder() === undefined)(
+  "an experiment on PostgreSQL (needs PostgreSQL)",
+  () => {
+    test("a partitioned replica serves stale reads, and the primary serves none", async () => {
+      const { rows } = await runFile(
+        "behind",
+        `store: {start: postgres, replicas: 1, reads: [primary, replica], writes: local}
 workload: {name: workloada, records: 20, time: 2s, value: 20}
 load: {clients: 8}
 faults: [{kind: partition, of: postgres-2, at: 200ms, for: 1s}]
 `,
-    );
-    const of = (reads: string): Row => rows.find((row) => row.cluster?.reads === reads)!;
-    const exact = { staleReads: 0, promise: "fresh until failover" };
-    expect(of("primary")).toMatchObject({ errors: 0, staleness: exact });
-    expect(of("replica")).toMatchObject({ errors: 0, staleness: { promise: "eventual" } });
-    expect(of("replica").staleness!.staleReads).toBeGreaterThan(0);
-  });
+      );
+      const of = (reads: string): Row => rows.find((row) => row.cluster?.reads === reads)!;
+      const exact = { staleReads: 0, promise: "fresh until failover" };
+      expect(of("primary")).toMatchObject({ errors: 0, staleness: exact });
+      expect(of("replica")).toMatchObject({ errors: 0, staleness: { promise: "eventual" } });
+      expect(of("replica").staleness!.staleReads).toBeGreaterThan(0);
+    });
 
-  test("a replica that many clients read from has room for their writes too", async () => {
-    const { rows } = await runFile(
-      "takeover",
-      `store: {start: postgres, replicas: 1, reads: replica, writes: local}
+    test("a promoted replica has enough connections for 64 readers and writers", async () => {
+      const { rows } = await runFile(
+        "takeover",
+        `store: {start: postgres, replicas: 1, reads: replica, writes: local}
 workload: {name: workloada, records: 20, time: 2s, value: 20}
 load: {clients: 64}
 faults:
   - {kind: kill, of: postgres-1, at: 500ms}
   - {kind: promote, of: postgres-2, at: 600ms}
 `,
-    );
-    expect(rows[0]!.staleness!.reads).toBeGreaterThan(0);
-    expect(rows[0]!.staleness!.unread).toBeUndefined();
-  });
-});
+      );
+      expect(rows[0]!.staleness!.reads).toBeGreaterThan(0);
+      expect(rows[0]!.staleness!.unread).toBeUndefined();
+    });
+  },
+);
 
-test("a store that cannot be measured ends a run before anything is loaded or stored", async () => {
+test("an unusable store address fails the run before anything is loaded or saved", async () => {
   const file = path.join(dir, "wrong.yaml");
   const out = path.join(dir, "wrong");
   const nobody = `127.0.0.1:${await freePort()}`;
@@ -296,21 +313,25 @@ test("a store that cannot be measured ends a run before anything is loaded or st
 test.each([
   [
     "store: {start: redis, address: 'redis://a:1'}",
-    "give the address of a store that runs, or start",
+    "specify either the `address` of a running database or `start`",
   ],
-  ["store: {start: redis}\ntarget: engine", "store has no effect here: it is for target store"],
+  [
+    "store: {start: redis}\ntarget: engine",
+    "store has no effect here; it applies only to target store",
+  ],
   [
     "store: redis://127.0.0.1:1\nfaults: [{kind: kill, of: redis-1, at: 1s}]",
-    "only a store that the run starts can get kill: give start, not address, or a command",
+    "fault kill requires a store that ringbench starts; use start instead of address, or use a " +
+      "custom command",
   ],
-  ["store: {start: redis}\nfaults: [{kind: kill, of: redis-2, at: 1s}]", 'no node "redis-2"'],
+  ["store: {start: redis}\nfaults: [{kind: kill, of: redis-2, at: 1s}]", 'unknown node "redis-2"'],
   [
     "store: {start: redis, nodes: 3, replicas: 1}\nfaults: [{kind: kill, of: redis-7, at: 1s}]",
-    'no node "redis-7"',
+    'unknown node "redis-7"',
   ],
-  ["store: {start: redis, nodes: 2}", "2 nodes of redis cannot agree"],
-  ["store: {start: etcd, nodes: 8}", "etcd can have 7 nodes here, and not 8"],
-])("%s is refused before anything runs", async (settings, reason) => {
+  ["store: {start: redis, nodes: 2}", "2 redis nodes cannot form a majority"],
+  ["store: {start: etcd, nodes: 8}", "etcd supports at most 7 nodes here, got 8"],
+])("%s is rejected before anything runs", async (settings, reason) => {
   const file = path.join(dir, "wrong.yaml");
   fs.writeFileSync(file, `${settings}\nworkload: workloada\n`);
   const ran = await cli("run", file, "--out", path.join(dir, "wrong"));

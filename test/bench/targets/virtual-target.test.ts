@@ -1,4 +1,4 @@
-// Real nodes in virtual time, measured: what they do has to be what is known of quorums.
+// Measures real node code in virtual time. The results must match quorum theory.
 
 import { describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
@@ -24,8 +24,8 @@ async function execute(run: PlannedRun): Promise<Row> {
 
 const staleOf = ({ staleness }: Row): number => staleness!.staleReads / staleness!.reads;
 
-describe("a quorum in virtual time", () => {
-  test("of R + W > N misses nothing, and of one and one most, as the model says", async () => {
+describe("a cluster in virtual time", () => {
+  test("has no stale reads if R + W > N, and the predicted rate if R = W = 1", async () => {
     const strict = await execute(runOf(clusterOf(2, 2, { latency: "lnkd-disk" })));
     expect(strict).toMatchObject({ errors: 0, availability: 1, target: "sim" });
     expect(strict.staleness).toMatchObject({
@@ -37,11 +37,12 @@ describe("a quorum in virtual time", () => {
     });
     const weak = await execute(runOf(clusterOf(1, 1, { latency: "lnkd-disk" })));
     expect(staleOf(weak)).toBeGreaterThan(0.3);
-    // 1,500 reads, some of the same write: three of their standard deviations.
+    // The tolerance is three standard deviations for 1,500 reads, some of which read the same
+    // write.
     expect(Math.abs(staleOf(weak) - weak.staleness!.predicted!.staleFraction)).toBeLessThan(0.05);
   });
 
-  test("is judged from the end of the warm-up on", async () => {
+  test("is checked for staleness only after the warm-up", async () => {
     const run = runOf(clusterOf(1, 1));
     const workload = { ...run.workload, operations: 400, warmupOperations: 1500 };
     const { operations, staleness } = await execute({ ...run, workload });
@@ -50,7 +51,7 @@ describe("a quorum in virtual time", () => {
     expect(staleness!.reads + staleness!.writes).toBeLessThanOrEqual(400);
   });
 
-  test("is the same for the same seed, and another for another", async () => {
+  test("gives equal results for equal seeds, and different results otherwise", async () => {
     const whole = runOf(clusterOf(1, 2, { latency: "lnkd-ssd" }));
     const run = { ...whole, workload: { ...whole.workload, operations: 400 } };
     const [first, again] = [await execute(run), await execute(run)];
@@ -60,7 +61,7 @@ describe("a quorum in virtual time", () => {
   });
 
   test.each(["lww", "dvv"] as const)(
-    "keeps the guarantees of sessions on a hot key if R + W > N and reads repair: %s",
+    "keeps session guarantees on a hot key with R + W > N and read repair: %s",
     async (conflicts) => {
       const figures = async (count: number, repair: "blocking" | "off") => {
         const changes = { conflicts, repair, latency: "lnkd-disk" } as const;
@@ -80,23 +81,23 @@ describe("a quorum in virtual time", () => {
     },
   );
 
-  test("gives the engine of each node its settings", async () => {
+  test("passes the engine settings to each node", async () => {
     const run = runOf(clusterOf(1, 1), { engineSettings: { hue: 1 } });
     await expect(execute(run)).rejects.toThrow("engine memory has no setting hue");
   });
 
-  test("goes on without a node that is killed, and says what was done to it", async () => {
+  test("stays available when a node is killed, and records the fault", async () => {
     const faults = [{ kind: "kill", atMs: 20, forMs: 2000, of: ["n2"] }] as const;
     const run = runOf(clusterOf(2, 2), { faults });
     const row = await execute(run);
     expect(row.faults).toEqual([{ kind: "kill", atMs: 20, forMs: 2000, of: ["n2"] }]);
     expect(row.staleness).toMatchObject({ staleReads: 0, lostUpdates: 0 });
     expect(row.availability).toBe(1);
-    // Whoever asked the dead one waited for it: so it was really gone.
+    // Requests sent to the killed node had to wait, which shows that it was really down.
     expect(row.latencyNs!.max).toBeGreaterThan(0.5e9);
   });
 
-  test("loses updates of a key that many change, unless siblings are kept", async () => {
+  test("loses concurrent updates of a key, unless siblings are kept", async () => {
     const lostOf = async (conflicts: "lww" | "dvv"): Promise<number> => {
       const run = runOf(clusterOf(2, 2, { conflicts }));
       const workload = { ...run.workload, name: "workloadf", records: 20, operations: 1000 };
@@ -107,7 +108,7 @@ describe("a quorum in virtual time", () => {
   });
 });
 
-describe("several data centres", () => {
+describe("with several data centres", () => {
   const FAR: Partial<MeasuredCluster> = {
     nodes: { eu: 3, us: 3 },
     replicas: { eu: 3, us: 3 },
@@ -117,7 +118,7 @@ describe("several data centres", () => {
   };
 
   test.each([1, 2, 3])(
-    "ONE never waits for a far one, from the first operation on, seed %i",
+    "level ONE never waits for a remote replica, even at the start, seed %i",
     async (seed) => {
       const row = await execute(runOf(clusterOf(1, 1, FAR), { seed }));
       expect(row.operations).toBe(2000);
@@ -125,7 +126,7 @@ describe("several data centres", () => {
     },
   );
 
-  test("have clients in each, who miss what was written in the other one lately", async () => {
+  test("clients in each data centre miss recent writes from the other", async () => {
     const local = { level: "LOCAL_QUORUM" } as const;
     const row = await execute(runOf(clusterOf(1, 1, { ...FAR, read: local, write: local })));
     expect(row.cluster).toMatchObject({
@@ -139,11 +140,11 @@ describe("several data centres", () => {
       expect(staleReads).toBeGreaterThan(50);
     }
     expect(centres!.eu!.staleReads + centres!.us!.staleReads).toBe(all.staleReads);
-    // What was written in the same one nobody misses.
+    // No client misses its own writes, which were made in its own data centre.
     expect(all).toMatchObject({ ownWritesMissed: 0, lostUpdates: 0 });
   });
 
-  test("without replicas in one nobody sits there", async () => {
+  test("a data centre without replicas gets no clients", async () => {
     const row = await execute(runOf(clusterOf(1, 1, { ...FAR, replicas: { eu: 3, us: 0 } })));
     expect(row.cluster).toMatchObject({ clients: { eu: 16 } });
     expect(row.staleness).not.toHaveProperty("centres");

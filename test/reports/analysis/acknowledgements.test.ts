@@ -1,4 +1,4 @@
-// Goal: the report calls no store safer than the levels make it.
+// Goal: the report never describes a store as safer than its durability and write levels make it.
 
 import { expect, test } from "vitest";
 import {
@@ -15,7 +15,7 @@ function rowOf(cluster?: ClusterSettings, over: Partial<Row> = {}): Row {
   return makeRow({ intervals: 2, over: { ...(cluster && { cluster }), ...over } });
 }
 
-test("what must fail is told by the durability", () => {
+test("the durability level determines which failure loses writes", () => {
   const of = (durability: Row["durability"]) =>
     describeWriteLossCondition(rowOf(undefined, { durability }));
   expect(["memory", "os", "group", "sync"].map((each) => of(each as Row["durability"]))).toEqual([
@@ -36,34 +36,34 @@ test.each<[string, ClusterSettings, string | undefined]>([
   ["ANY", { ...CLUSTER, level: "ANY" }, "one machine fails"],
   ["a linearizable keyspace", { ...UNSET, conflicts: "linearizable" }, "2 machines fail at once"],
   [
-    "LOCAL_QUORUM of two data centres",
+    "LOCAL_QUORUM in two data centres",
     { ...CLUSTER, n: 8, level: "LOCAL_QUORUM", replicas: { eu: 5, us: 3 } },
     "2 machines fail at once",
   ],
   [
-    "the same where nobody told the replicas",
+    "LOCAL_QUORUM with unknown replica counts",
     { ...CLUSTER, n: 6, level: "LOCAL_QUORUM", centres: { eu: 3, us: 3 } },
     undefined,
   ],
-  ["a lone Redis", redisCluster("async", 1), "its machine fails"],
+  ["a standalone Redis", redisCluster("async", 1), "its machine fails"],
   ["async", redisCluster("async"), "its primary's machine fails, or a replica takes over"],
   [
     "WAIT, which is no guarantee in a failover",
     redisCluster("WAIT 1"),
-    "2 machines fail at once, or a replica without them takes over",
+    "2 machines fail at once, or a replica that is missing those writes takes over",
   ],
   [
     "PostgreSQL",
     redisCluster("on"),
-    "its primary's machine fails, and no synchronous replica has them",
+    "its primary's machine fails, and no synchronous replica has those writes",
   ],
   ["etcd", redisCluster("quorum", 5), "3 machines fail at once"],
-  ["a level of somebody's own store", redisCluster("eventually"), undefined],
-])("%s", (_, cluster, expected) => {
+  ["a level of a custom store", redisCluster("eventually"), undefined],
+])("describes which failure loses writes for %s", (_, cluster, expected) => {
   expect(describeWriteLossCondition(rowOf(cluster))).toBe(expected);
 });
 
-test("R + W > N is known of levels too", () => {
+test("quorum overlap is derived from named levels as well as from R and W", () => {
   expect(findQuorumOverlap(rowOf(CLUSTER))).toBe("yes");
   expect(findQuorumOverlap(rowOf({ ...CLUSTER, level: "ONE" }))).toBe("no");
   expect(findQuorumOverlap(rowOf({ ...UNSET, r: 1, w: 2 }))).toBe("no");

@@ -22,7 +22,7 @@ const SEEDS = Array.from({ length: 2000 }, (_, seed) => seed);
 
 describe("compare", () => {
   test("gives the interval of a paired t-test of the logarithms", () => {
-    // The differences 1, 2 and 3 have the mean 2 and the standard error 0.57735; t is 4.30265.
+    // The differences 1, 2 and 3 have a mean of 2 and a standard error of 0.57735; t is 4.30265.
     const { ratio, interval, runs } = compareValues([1, 2, 3].map(Math.exp), [1, 1, 1]);
     expect(Math.log(ratio)).toBeCloseTo(2, 9);
     expect(Math.log(interval[0])).toBeCloseTo(2 - 2.48414, 4);
@@ -37,7 +37,7 @@ describe("compare", () => {
     [[140, 170, 55], "inconclusive"],
     // The interval excludes 1, but the ratio may be on either side of the margin.
     [[103.5, 209, 52.4], "inconclusive"],
-  ])("calls %j %s beside a store on a drifting machine", (a, verdict) => {
+  ])("rates %j as %s against a baseline on a drifting machine", (a, verdict) => {
     expect(compareValues(a, [100, 200, 50]).verdict).toBe(verdict);
   });
 
@@ -53,7 +53,7 @@ describe("compare", () => {
     );
   });
 
-  test("pairs runs by repeat, and decides nothing from one pair", () => {
+  test("pairs runs by repeat, and is inconclusive with a single pair", () => {
     const a = new Map([...toSamples([200, 400, 100])].filter(([run]) => run !== 2));
     expect(compare(a, toSamples([100, 9, 50]))).toMatchObject({ ratio: 2, runs: 2 });
     expect(compareValues([200], [100])).toEqual({
@@ -73,7 +73,7 @@ describe("compare", () => {
     expect([low, high]).toEqual([0, expect.closeTo(0.023, 3)]);
   });
 
-  test("gives the mirrored answer for the reversed pair", () => {
+  test("gives the mirrored result for the reversed pair", () => {
     for (const seed of SEEDS.slice(0, 200)) {
       const all = drawSamples(new Random(seed), [{ speed: 1.1 }, { speed: 1 }, { speed: 2 }], 4);
       const noise = poolNoise(all);
@@ -86,7 +86,7 @@ describe("compare", () => {
     }
   });
 
-  test("says how many runs would decide", () => {
+  test("reports how many runs would make the result conclusive", () => {
     const open = compareValues([140, 170, 55], [100, 200, 50]);
     expect(describeRunsNeeded([open])).toBe(`about ${open.runsNeeded} runs of each would decide`);
     expect(open.runsNeeded).toBeGreaterThan(3);
@@ -94,7 +94,7 @@ describe("compare", () => {
     expect(describeRunsNeeded([{ runsNeeded: RUNS_NEEDED_MAX }])).toContain("longer ones");
   });
 
-  test("finds a ratio in 8 of 10 experiments that have the planned number of runs", () => {
+  test("detects a true ratio in 8 of 10 experiments with the planned number of runs", () => {
     const runs = countRunsNeeded({ ratio: 1.15, deviation: 0.1, errorRate: 0.05 });
     const stores = [1.15, 1].map((speed) => ({ speed, noise: 0.1 }));
     const found = SEEDS.filter((seed) => {
@@ -127,20 +127,20 @@ describe("rank", () => {
     return rank(new Map(entries), options).places;
   }
 
-  test("begins a place where all before are better than all after", () => {
+  test("starts a new rank only where all above are better than all below", () => {
     const values = { c: [50, 51, 50], a: [200, 202, 199], b: [201, 200, 201], d: [9, 9.1, 9] };
     expect(findPlaces(values)).toEqual([["b", "a"], ["c"], ["d"]]);
     expect(findPlaces(values, { better: "lower" })).toEqual([["d"], ["c"], ["a", "b"]]);
   });
 
-  test("orders entries by the repeats that all of them have", () => {
+  test("orders entries using only the repeats that all of them have", () => {
     expect(findPlaces({ b: [100, 101, 99, 900, 900, 900], a: [120, 121, 119] })).toEqual([
       ["a"],
       ["b"],
     ]);
   });
 
-  test("names no leader that is better than the second only", () => {
+  test("names no leader unless it beats every other entry", () => {
     const steady = { a: [200, 200, 200, 200], b: [100, 100, 100, 100] };
     expect(geometricMean([40, 250, 60, 140])).toBeLessThan(100);
     expect(findPlaces({ ...steady, wild: [40, 250, 60, 140] })).toEqual([["a", "b", "wild"]]);

@@ -1,4 +1,4 @@
-// Goal: what more cores bring is said where the runs can tell it, and nowhere else.
+// Goal: the gain from more cores is reported only where the runs are conclusive.
 
 import { expect, test } from "vitest";
 import { describeCoreScaling } from "../../../reports/analysis/cores.ts";
@@ -28,7 +28,7 @@ function setsOf(rows: readonly Row[]) {
 
 const ONE = runs(1, [100, 101, 102]);
 
-test("each number of cores is compared with the fewest", () => {
+test("each core count is compared with the lowest core count", () => {
   const rows = [...runs(4, [300, 303, 306]), ...ONE, ...runs(2, [190, 192, 194])];
   expect(describeCoreScaling(setsOf(rows))).toEqual([
     "lmdb readrandom: 2 cores read 1.90 times as much as one (95 % interval: 1.90 to 1.90).",
@@ -41,21 +41,22 @@ test("runs that are noisy, equivalent, too few or too short show no gain", () =>
   expect(linesOf()).toEqual([]);
   expect(linesOf(...runs(2, [102, 150, 160]))).toEqual([
     "The effect of more cores is inconclusive; about 8 runs of each would decide: " +
-      "lmdb readrandom (2 cores against one).",
+      "lmdb readrandom (2 cores versus one).",
   ]);
   expect(linesOf(...runs(2, [103, 104, 105]))).toEqual([
-    "The rate with more cores is equivalent (within 5 %): lmdb readrandom (2 cores against one).",
+    "The rate with more cores is equivalent (within 5 %): lmdb readrandom (2 cores versus one).",
   ]);
   expect(linesOf(...runs(2, [190]))).toEqual([
-    "What more cores bring takes 3 runs of each to tell: lmdb readrandom.",
+    "At least 3 runs per core count are needed to show the effect of more cores: lmdb readrandom.",
   ]);
   expect(linesOf(...runs(2, [50, 51, 52], { elapsedNs: 1e8 }))).toEqual([
-    "Too short to tell what more cores bring, ask for more operations or records: lmdb readrandom.",
+    "The runs are too short to show the effect of more cores; use more operations or " +
+      "records: lmdb readrandom.",
   ]);
   expect(linesOf(...runs(2, [190, 192, 194], { partial: true }))).toEqual([]);
 });
 
-test("another load is another comparison, and is named", () => {
+test("runs with different client counts are compared and labelled separately", () => {
   const few = { concurrency: 2 };
   const rows = [...ONE, ...runs(2, [190, 192, 194])];
   const others = [...runs(1, [50, 51, 52], few), ...runs(2, [101, 102, 103], few)];

@@ -5,7 +5,7 @@ import { seededRandom } from "../fixture.ts";
 
 const KINDS = ["flush", "compaction", "stall"];
 
-/** Most last a moment, a few last long, and some were not over. */
+/** Generates events: most are brief, a few are long, and some are unfinished. */
 function manyEvents(seed: number, count: number): RowEvent[] {
   const random = seededRandom(seed);
   return Array.from({ length: count }, () => {
@@ -35,25 +35,28 @@ function totals(events: readonly RowEvent[], kind: string) {
 }
 
 describe("merging events", () => {
-  test.each([1, 2, 3, 4, 5])("loses no number, time or byte, seed %d", (seed) => {
-    const events = manyEvents(seed, 5000);
-    for (const countMax of [1000, 200, 40]) {
-      const merged = mergeEvents(events, countMax);
-      expect(merged.length).toBeLessThanOrEqual(countMax);
-      for (const kind of KINDS) expect(totals(merged, kind)).toEqual(totals(events, kind));
-      const starts = merged.map((event) => event.startMs);
-      expect(starts).toEqual([...starts].sort((a, b) => a - b));
-    }
-  });
+  test.each([1, 2, 3, 4, 5])(
+    "preserves the count, duration and bytes of each kind, seed %d",
+    (seed) => {
+      const events = manyEvents(seed, 5000);
+      for (const countMax of [1000, 200, 40]) {
+        const merged = mergeEvents(events, countMax);
+        expect(merged.length).toBeLessThanOrEqual(countMax);
+        for (const kind of KINDS) expect(totals(merged, kind)).toEqual(totals(events, kind));
+        const starts = merged.map((event) => event.startMs);
+        expect(starts).toEqual([...starts].sort((a, b) => a - b));
+      }
+    },
+  );
 
-  test("what was merged can be merged again", () => {
+  test("can be applied to events that are already merged", () => {
     const events = manyEvents(9, 5000);
     const twice = mergeEvents(mergeEvents(events, 500), 50);
     expect(twice.length).toBeLessThanOrEqual(50);
     for (const kind of KINDS) expect(totals(twice, kind)).toEqual(totals(events, kind));
   });
 
-  test("long ones stay as they are while short ones are merged", () => {
+  test("combines short events, and leaves long events unchanged", () => {
     const long = { kind: "compaction", startMs: 100, endMs: 9000, detail: "all of it" };
     const short = Array.from({ length: 500 }, (_, i) => {
       return { kind: "compaction", startMs: i * 20, endMs: i * 20 + 1 };
@@ -62,7 +65,7 @@ describe("merging events", () => {
     expect(merged).toContainEqual(long);
   });
 
-  test("few enough are only put in order", () => {
+  test("only sorts them if they are within the limit", () => {
     const events = [
       { kind: "flush", startMs: 5, endMs: 6, detail: "b" },
       { kind: "flush", startMs: 1, endMs: 2, detail: "a" },
@@ -70,7 +73,7 @@ describe("merging events", () => {
     expect(mergeEvents(events, 2)).toEqual([events[1], events[0]]);
   });
 
-  test("of details the one that all have stays", () => {
+  test("keeps a detail only if all merged events share it", () => {
     const of = (startMs: number, detail: string) => ({
       kind: "stall",
       startMs,
@@ -82,7 +85,7 @@ describe("merging events", () => {
     expect(differing).toEqual([{ kind: "stall", startMs: 0, endMs: 3, count: 3, busyMs: 3 }]);
   });
 
-  test("ends where nothing can be merged: more kinds than places, and none that is over", () => {
+  test("terminates above the limit if events are unfinished or all of different kinds", () => {
     const open = Array.from({ length: 30 }, (_, i) => ({ kind: "merge", startMs: i }));
     expect(mergeEvents(open, 10)).toHaveLength(30);
     const kinds = Array.from({ length: 30 }, (_, i) => {

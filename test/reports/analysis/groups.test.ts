@@ -17,7 +17,7 @@ function factored(factors: Row["factors"], over: Partial<Row> = {}): Row {
 }
 
 describe("the subjects of a report", () => {
-  test("one setting: the engine alone; several: what they differ in", () => {
+  test("are named by engine, plus the settings in which they differ", () => {
     const rows = [makeQuorumRow({ r: 1, w: 1 }), makeQuorumRow({ r: 1, w: 1, run: 2 })];
     expect(names([makeResult(rows)])).toEqual(["memory"]);
     const more = [...rows, makeQuorumRow({ r: 1, w: 2 })];
@@ -27,20 +27,20 @@ describe("the subjects of a report", () => {
     expect(names([makeResult([rows[0]!, lww])])).toEqual(["memory dvv", "memory lww sloppy"]);
   });
 
-  test("a setting has one name in all results, and stands beside itself", () => {
+  test("have the same name in all results, and equal settings are adjacent", () => {
     const one = makeResult([makeQuorumRow({ r: 1, w: 1 })]);
     const two = makeResult([makeQuorumRow({ r: 2, w: 1 }), makeQuorumRow({ r: 1, w: 1 })]);
     expect(names([one, two])).toEqual(["memory r1 · a", "memory r1 · b", "memory r2 · b"]);
   });
 
-  test("a factor that nothing else tells parts what would pass for repeats", () => {
+  test("are split by a factor that no other field of the row shows", () => {
     const told = [factored({ clients: 8 }, { concurrency: 8 }), factored({ clients: 9 })];
     expect(names([makeResult([told[0]!, { ...told[1]!, concurrency: 9 }])])).toEqual(["memory"]);
     const skew = [factored({ theta: 0.5 }), factored({ theta: 0.99 })];
     expect(names([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
   });
 
-  test("runs under other conditions are not compared, and titles name the conditions", () => {
+  test("are not compared across conditions, which the set titles name", () => {
     const conditions: readonly Partial<Row>[] = [
       { conditions: { pause: 5 } },
       { conditions: { pause: 9 } },
@@ -52,7 +52,7 @@ describe("the subjects of a report", () => {
     expect(titles).toEqual(["pause 5", "pause 9", "writes wait for compactions"]);
   });
 
-  test("a run that failed is in no comparison, and none is across targets or faults", () => {
+  test("are compared without failed runs, and never across targets or faults", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n2"] }];
     const rows = [
       factored({}),
@@ -71,8 +71,8 @@ describe("the subjects of a report", () => {
   });
 });
 
-test("the work for a row does not grow with their number", () => {
-  /** How often fields of rows are read to group them, by row. */
+test("the work of grouping each row does not grow with the number of rows", () => {
+  /** Returns the average number of field reads per row that grouping makes. */
   const readsOf = (count: number, over: (i: number) => Partial<Row>): number => {
     let reads = 0;
     const rows = Array.from({ length: count }, (_, i) => {

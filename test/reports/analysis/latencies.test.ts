@@ -15,7 +15,7 @@ function operation(name: string, count: number, returns: Record<string, number>)
   return { operation: name, count, returns, serviceHistogram: encodeBase64(histogram) };
 }
 
-test("what a scan took for each record is no operation beside it", () => {
+test("the per-record latency of scans is not counted as an additional operation", () => {
   const scans = operation("SCAN", 90, { OK: 90 });
   const perRecord = operation("SCAN-LATENCY-PER-RECORD", 90, { OK: 90 });
   const perOperation = [operation("INSERT", 10, { OK: 10 }), scans, perRecord];
@@ -23,7 +23,7 @@ test("what a scan took for each record is no operation beside it", () => {
   expect(mergeOperationHistograms([row], "service", undefined)!.totalCount).toBe(100);
 });
 
-test("the rate of an operation is of those that were answered", () => {
+test("the rate of an operation counts only requests that did not fail", () => {
   const row = makeRow({ over: { elapsedNs: 2e9 } });
   const rate = (name: string, returns: Record<string, number>) =>
     computeOperationRate(row, operation(name, 100, returns));
@@ -32,7 +32,7 @@ test("the rate of an operation is of those that were answered", () => {
   expect(rate("READ-FAILED", {})).toBeUndefined();
 });
 
-test("histograms are decoded once for all figures of an open loop", () => {
+test("histograms are decoded once for all metrics of an open loop", () => {
   const open = { kind: "open", arrivals: "poisson", ratePerSec: 5, clients: 8 } as const;
   const row = makeRow({ loop: { ...open, invalid: false } });
   const { perOperation } = row;

@@ -34,7 +34,7 @@ describe("the table of metrics", () => {
     expect(findMetric("speed")).toBeUndefined();
   });
 
-  test("has a rate with compactions only where they are known", () => {
+  test("has a rate including compactions only if their time is known", () => {
     expect(SETTLED_OPS_PER_SEC.read(reading)).toBe(reading.opsPerSec);
     expect(SETTLED_OPS_PER_SEC.read(writing)).toBeUndefined();
     const settled = { ...writing, settled: { ms: 5, opsPerSec: 7 } };
@@ -61,35 +61,35 @@ describe("the table of metrics", () => {
     ["50k/s", "ops", 50e3],
     ["1 MiB", "memory", 2 ** 20],
     ["2 %", "staleReads", 0.02],
-    ["5", "p99", "5 is no value of p99, which has the units ns, us, µs, ms, s, min"],
-  ])("reads %s as a value of %s", (text, name, value) => {
+    ["5", "p99", "5 is not a valid value for p99; the supported units are ns, us, µs, ms, s, min"],
+  ])("parses %s as a value of %s", (text, name, value) => {
     expect(parseMetricValue(text, findMetric(name)!)).toBe(value);
   });
 });
 
-describe("a row that may not be used", () => {
+describe("row problems", () => {
   const faults = [{ kind: "kill", atMs: 0, of: ["n1"] }];
   const behind = { stats: { compactionDebtBytes: 1e12 } };
   const metrics = [OPS_PER_SEC, P99, SPACE_AMPLIFICATION, findMetric("errors")!];
 
   test.each<[string, Partial<Row>, (string | undefined)[]]>([
-    ["nothing", {}, []],
+    ["no problem", {}, []],
     ["a failure", { failure: "full" }, ["failed", "failed", "failed", "failed"]],
     ["an interrupt", { partial: true }, ["partial", "partial", "partial", "partial"]],
-    ["no time", { elapsedNs: 0 }, ["invalid", "invalid", "invalid", "invalid"]],
+    ["no elapsed time", { elapsedNs: 0 }, ["invalid", "invalid", "invalid", "invalid"]],
     ["errors", { errors: 1 }, ["errors", "errors", "errors"]],
     ["errors under faults", { errors: 1, faults }, [undefined, "errors under faults"]],
     ["a time limit", { cutShortOf: 1e9 }, ["time limit", "time limit", "time limit"]],
-    ["other keys", { incomparable: "none" }, Array(3).fill("not comparable")],
-    ["debt", behind, [undefined, undefined, "compactions behind"]],
-    ["debt that writes waited for", { ...behind, waitForCompactions: true }, []],
-  ])("has %s", (_, change, kinds) => {
+    ["different keys", { incomparable: "none" }, Array(3).fill("not comparable")],
+    ["compaction debt", behind, [undefined, undefined, "compactions behind"]],
+    ["compaction debt that writes waited for", { ...behind, waitForCompactions: true }, []],
+  ])("a row with %s is unusable only for the affected metrics", (_, change, kinds) => {
     const rows = [reading, { ...reading, ...change }];
     const found = metrics.map((metric) => findProblem(rows, metric)?.kind);
     expect(found).toEqual(metrics.map((_, i) => kinds[i]));
   });
 
-  test("has missed records that its workload had loaded", () => {
+  test("a row whose reads miss the loaded records is not comparable", () => {
     const blind = withOperation("READ", { NOT_FOUND: 1000 });
     expect(findRowProblems({ ...blind, benchmark: "workloadc" }, OPS_PER_SEC)).toEqual([
       { kind: "not comparable", reason: "not comparable: 100 % of the reads found no record" },

@@ -1,4 +1,4 @@
-// Goal: every output marks the values that the test of rows rejects, and no others.
+// Goal: every output format marks exactly the values that the row validity check rejects.
 
 import { expect, test } from "vitest";
 import { METRICS } from "../../../reports/analysis/metrics.ts";
@@ -28,7 +28,7 @@ test("rows.csv gives each problem with the metrics that it affects", () => {
   expect(lines[2]!.writeAmplification).toBe("2");
 });
 
-test("medians.csv has the problem of any run, also of one that failed", () => {
+test("medians.csv lists the problems of every run, including failed runs", () => {
   const rows = [row("a"), row("a", { failure: "killed" }, 2), row("a", {}, 3)];
   const [line] = readOverall(formatMediansCsv([makeResult(rows)], [""]));
   expect(line!.problems).toBe("run 2 failed: killed");
@@ -48,7 +48,7 @@ test("rows.csv has a column with the value of each metric", () => {
   expect(missing.map(({ name }) => name)).toEqual([]);
 });
 
-test("each chart of a report marks a store that did other work", () => {
+test("each chart of a report marks a store whose work is not comparable", () => {
   const charts = reportCharts([makeResult([row("good"), BLIND])]);
   const names = charts.flatMap((chart) => {
     if (chart.kind === "heat") return chart.choices.flatMap(({ options }) => options);

@@ -19,15 +19,15 @@ function linesOf(rows: readonly Row[]) {
   return buildQuorumLines(results, buildComparisonSets(results, subjects), subjects);
 }
 
-/** Texts of the cells of a table's line, without the ranges below the figures. */
+/** Returns the cell texts of one table row, without the ranges below the values. */
 function cellsOf(section: string, name: string): string[] {
   const line = section.slice(section.indexOf(`</span>${name}</span>`));
   const cells = line.slice(0, line.indexOf("</tr>")).matchAll(/<td[^>]*>\s*([^<]*)/g);
   return [...cells].map((match) => match[1]!.replaceAll("\u202f", " ").trim());
 }
 
-describe("what each quorum costs and gives", () => {
-  test("a line for each setting, its repeats in one", () => {
+describe("the quorum summary", () => {
+  test("has one line per setting, which combines its repeats", () => {
     const lines = linesOf([
       makeQuorumRow({ r: 1, w: 1, run: 1, staleReads: 4000, predicted: 0.05 }),
       makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 5000, predicted: 0.05 }),
@@ -40,13 +40,13 @@ describe("what each quorum costs and gives", () => {
     expect(first!.stale!.min, "the interval of the lowest run").toBeCloseTo(3.88, 1);
     expect(first!.stale!.max, "the interval of the highest run").toBeCloseTo(9.18, 1);
     expect(first!.predicted).toBe(5);
-    // Off by 0 and by 3 points.
+    // The predictions are off by 0 and by 3 percentage points.
     expect(computePredictionRmse(lines)).toBeCloseTo(Math.sqrt(4.5), 10);
     const [bar] = createStalenessChart(lines)!.bars;
     expect(bar).toMatchObject({ label: "memory r1 w1", value: 5, predicted: 5, runs: 3 });
   });
 
-  test("a bar tells its conditions where its setting was measured under several", () => {
+  test("labels a bar with its conditions if the setting ran under several", () => {
     const few = makeQuorumRow({ r: 1, w: 1, staleReads: 5, over: { records: 1000 } });
     const rows = [few, makeQuorumRow({ r: 1, w: 1, staleReads: 5 }), makeQuorumRow({ r: 2, w: 1 })];
     expect(createStalenessChart(linesOf(rows))!.bars.map(({ label }) => label)).toEqual([
@@ -56,14 +56,14 @@ describe("what each quorum costs and gives", () => {
     ]);
   });
 
-  test("without judged reads there is none, and without predictions no error", () => {
+  test("is empty without checked reads, and has no RMSE without predictions", () => {
     expect(linesOf([makeRow()])).toEqual([]);
     const lines = linesOf([makeQuorumRow({ r: 1, w: 1, staleReads: 10 })]);
     expect(computePredictionRmse(lines)).toBeUndefined();
     expect(reportHtml([makeResult([makeRow()])]).includes('id="quorums"')).toBe(false);
   });
 
-  test("failed runs are told of beside their setting, and count in no figure", () => {
+  test("lists failed runs with their setting, but excludes them from all values", () => {
     const over = { failure: FAILURE, opsPerSec: 1 };
     const failed = [makeQuorumRow({ r: 1, w: 1, over }), makeQuorumRow({ r: 3, w: 3, over })];
     const lines = linesOf([...failed, makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 10 })]);
@@ -75,14 +75,14 @@ describe("what each quorum costs and gives", () => {
   });
 });
 
-describe("the panel in the page", () => {
+describe("the quorum panel of the HTML report", () => {
   const result = makeQuorumResult(3);
   const over = { failure: FAILURE };
   result.rows.push(makeQuorumRow({ r: 2, w: 2, run: 4, over }));
   const page = reportHtml([result]);
   const section = page.slice(page.indexOf('id="quorum-staleness"'), page.indexOf('id="set-1"'));
 
-  test("costs, what reads missed, and then the settings in which they differ", () => {
+  test("shows costs, then staleness, then the settings that differ", () => {
     const cells = cellsOf(section, "r1 w1");
     expect(cells.slice(-7)).toEqual(["9.36 %", "9.00 %", "0", "100 %", "1", "1", "no"]);
     expect(cellsOf(section, "r2 w2").slice(-3)).toEqual(["2", "2", "yes"]);
@@ -91,14 +91,18 @@ describe("the panel in the page", () => {
     expect(cells[2]).toBe(`${(read / 1e6).toFixed(1)} ms`);
   });
 
-  test("what all settings share is said once, how far predictions were off as well", () => {
-    expect(section).toContain("The same for all: N 3 · write-read · engine memory · 5 nodes · ");
-    expect(section).toContain("5 nodes · conflicts by dvv · strict quorums · reads sent to all");
-    expect(section).toContain("virtual time · network latencies of wan · faults: none");
+  test("states the shared settings once, and the prediction error", () => {
+    expect(section).toContain(
+      "The same for all settings: N 3 · write-read · engine memory · 5 nodes · ",
+    );
+    expect(section).toContain(
+      "5 nodes · conflict resolution dvv · strict quorums · reads sent to all",
+    );
+    expect(section).toContain("virtual time · network latency model wan · faults: none");
     expect(section).toMatch(/Predictions are off by 0\.\d+ percentage points \(RMSE\)/);
   });
 
-  test("a setting that only one store has is no column; levels have R+W>N too", () => {
+  test("has no column for a setting of only one store, and shows R+W>N for levels", () => {
     const rows = makeMixedRows({}).map((row) => {
       return row.cluster === undefined ? row : { ...row, staleness: result.rows[0]!.staleness! };
     });
@@ -106,11 +110,13 @@ describe("the panel in the page", () => {
     const panel = text.slice(text.indexOf('id="quorums"'));
     const heads = /<thead>([\s\S]*?)<\/thead>/.exec(panel)![1]!.match(/(?<=<th[^>]*>)[^<]+/g)!;
     expect(heads.slice(0, 3)).toEqual(["Setting", "ops/s", "Read p50"]);
-    expect(heads.slice(-4)).toEqual(["R", "W", "Engine", "Ran"]);
-    expect(panel).toContain("The same wherever it applies: N 3 · R+W&gt;N: yes · ");
+    expect(heads.slice(-4)).toEqual(["R", "W", "Engine", "Target"]);
+    expect(panel).toContain(
+      "The same for all settings that have the parameter: N 3 · R+W&gt;N: yes · ",
+    );
   });
 
-  test("the setting to take has lost no acknowledged write", () => {
+  test("recommends only a setting that lost no acknowledged write", () => {
     const lost = makeQuorumRow({ r: 1, w: 1 });
     const rows = [
       { ...lost, staleness: { ...lost.staleness!, lostUpdates: 258, gone: 258 } },
@@ -118,29 +124,31 @@ describe("the panel in the page", () => {
     ];
     const text = reportHtml([makeResult(rows)]).replaceAll("\u202f", " ");
     expect(text).toMatch(
-      /The fastest without stale reads or lost writes: r2 w2, [\d.]+ k ops\/s\./,
+      /Fastest setting without stale reads or lost writes: r2 w2, [\d.]+ k ops\/s\./,
     );
-    expect(text).toMatch(/The fastest of all: r1 w1, .*, but 258 acknowledged writes were gone/);
+    expect(text).toMatch(/Fastest overall: r1 w1, .*, but 258 acknowledged writes were lost/);
   });
 
-  test("of settings that are equally fast, none is called the fastest", () => {
+  test("names no fastest setting if the settings are equally fast", () => {
     const rows = [1, 2, 3].flatMap((run) => {
       return [2, 3].map((r) => ({ ...makeQuorumRow({ r, w: 2 }), run, opsPerSec: 1000 + r }));
     });
     const text = reportHtml([makeResult(rows)]);
     expect(text).toMatch(
-      /No leader without stale reads: r3, .* is equivalent \(within 5 %\) to r2/,
+      /No clear winner without stale reads: r3, .* is equivalent \(within 5 %\) to r2/,
     );
-    expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be chance");
+    expect(reportHtml([makeResult(rows.slice(0, 2))])).toContain("This order may be due to chance");
   });
 
-  test("a failed run is named with its reason, here and among the doubts", () => {
+  test("shows a failed run with its reason, which the warnings repeat", () => {
     expect(section).toContain(`1 of 4 runs failed: ${FAILURE}`);
     const doubts = page.slice(page.indexOf('id="warnings"'), page.indexOf('id="command"'));
-    expect(doubts).toContain(`Failed, and in no comparison: r2 w2 write-read run 4: ${FAILURE}`);
+    expect(doubts).toContain(
+      `Failed and excluded from comparisons: r2 w2 write-read run 4: ${FAILURE}`,
+    );
   });
 
-  test("over data centres it says where clients sit, and what they missed there", () => {
+  test("shows the clients and stale reads of each data centre", () => {
     const centres = { eu: { reads: 100, staleReads: 5 }, us: { reads: 200, staleReads: 50 } };
     const row = makeQuorumRow({ r: 1, w: 1, staleReads: 55 });
     const far: Row = {

@@ -1,5 +1,5 @@
-// Goal: whoever did the same work at the same durability is compared, whatever it is, and nobody
-// else.
+// Goal: stores of any kind are compared if, and only if, they ran the same workload at the same
+// durability.
 
 import { expect, test } from "vitest";
 import {
@@ -24,10 +24,10 @@ function answerOf(rows: readonly Row[]): MixedStoreSummary | undefined {
 }
 
 const NAME = "The cluster lsm x3 n3 QUORUM processes";
-const ENGINE = "lsm alone (50.0 times, 50.0 to 50.0)";
+const ENGINE = "standalone lsm (50.0 times, 50.0 to 50.0)";
 const LOSS = "It loses acknowledged writes if 2 machines fail at once.";
 
-test("our cluster beside all others, whether it wins or loses, and how sure that is", () => {
+test("the cluster is compared with every other store, with confidence intervals", () => {
   const slow = answerOf(makeMixedRows({}))!;
   expect(slow.text).toBe(
     `${NAME} was slower than redis (4.00 times, 4.00 to 4.00) and ${ENGINE}. ${LOSS}`,
@@ -46,7 +46,7 @@ test("our cluster beside all others, whether it wins or loses, and how sure that
   expect(answerOf(noisy)!.text).toMatch(/; inconclusive against redis .*runs of each/);
 });
 
-test("a cache belongs to the store, and not to the work", () => {
+test("the cache size is a property of the store, not of the workload", () => {
   const rows = makeMixedRows({});
   const large = threeRuns("lsm", 200_000, { target: "engine", cacheBytes: 2 ** 30 });
   const { workloads } = answerOf([...rows, ...large])!;
@@ -60,43 +60,47 @@ test("a cache belongs to the store, and not to the work", () => {
 });
 
 test.each<[string, Partial<Row>, string]>([
-  ["at another durability", { durability: "group" }, "durability group"],
+  ["at a different durability", { durability: "group" }, "durability group"],
   ["with more clients", { concurrency: 64, loop: { kind: "closed", clients: 64 } }, "64 clients"],
   [
-    "with other properties of the workload",
+    "with different workload properties",
     { properties: { requestdistribution: "uniform" } },
     "requestdistribution uniform",
   ],
   ["with more records", { records: 200_000 }, "200,000 records"],
-])("%s nothing is ranked, and what differs is said", (_, over, told) => {
+])("a store %s is not ranked, and the difference is stated", (_, over, told) => {
   const { text, notes, workloads } = answerOf(makeMixedRows({}, over))!;
   expect(text).toBe(`${NAME} was slower than ${ENGINE}. ${LOSS}`);
   expect(notes.at(-1)).toContain(`redis (workloada · ${told})`);
   expect(workloads.map(({ set }) => set.groups.length)).toEqual([2, 1]);
   const two = makeMixedRows({}, over).filter(({ target }) => target !== "engine");
-  expect(answerOf(two)!.text).toMatch(/^No ranking: only the same work .* compares/);
+  expect(answerOf(two)!.text).toMatch(
+    /^No ranking: stores are comparable only with the same workload/,
+  );
   expect(answerOf(two)!.text).toContain(told);
 });
 
-test("a server at another durability is named with the cure, and no other work is", () => {
-  const cure = "To rank redis too, change the durability of the server, or of the others.";
+test("advice to change the durability is given only if the durability differs", () => {
+  const cure =
+    "To rank redis too, change the durability of the server or of " +
+    "the other stores so that they match.";
   expect(answerOf(makeMixedRows({}, { durability: "group" }))!.notes.at(-1)).toContain(cure);
   const more = answerOf(makeMixedRows({}, { records: 200_000 }))!;
   expect(more.notes.at(-1)).not.toContain("durability of the server");
 });
 
-test("one run of each is no ranking, and errors are none either", () => {
+test("stores with a single run, or with errors, are not ranked", () => {
   const rows = makeMixedRows({});
   expect(answerOf(rows.filter(({ run }) => run === 1))!.text).toMatch(
-    /^Figures from 1 run of each/,
+    /^Results from 1 run of each store, not ranked/,
   );
   const failing = rows.map((row) => (row.engine === "redis" ? { ...row, errors: 7 } : row));
   expect(answerOf(failing)!.text).toMatch(
-    /than lsm alone .* Not ranked: redis \(7 operations failed\)\.$/,
+    /than standalone lsm .* Not ranked: redis \(7 operations failed\)\.$/,
   );
 });
 
-test("of several works each has its sentence", () => {
+test("each of several workloads gets its own note", () => {
   const rows = makeMixedRows({});
   const { text, notes } = answerOf([
     ...rows,
@@ -109,7 +113,7 @@ test("of several works each has its sentence", () => {
   ]);
 });
 
-test("engines alone, clusters alone and virtual time have answers of their own", () => {
+test("there is no mixed summary for a single kind of store, or for virtual time", () => {
   expect(answerOf(makeComparison(3, ["workloada"], 3).rows)).toBeUndefined();
   expect(answerOf(makeStartResult().rows)).toBeUndefined();
   const virtual = { target: "sim", cluster: { ...CLUSTER, latency: "lan" } };

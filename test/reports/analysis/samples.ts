@@ -11,7 +11,7 @@ export function drawNormal(random: Random): number {
 
 export interface KnownStore {
   readonly speed: number;
-  /** The standard deviation of the logarithm of a run. Default: 0.05. */
+  /** The standard deviation of the logarithm of a run's speed. Default: 0.05. */
   readonly noise?: number;
 }
 

@@ -15,7 +15,10 @@ function sweepsIn(rows: readonly Row[]) {
   return findSweeps(listReportSubjects([makeResult(rows)], [""]));
 }
 
-/** Each line as its label and the x values, with the number of runs of each. */
+/**
+ * Describes each sweep as its title, its setting and its lines. A line is its label followed by "x:
+ * number of runs" for each point.
+ */
 function shapeOf(rows: readonly Row[]) {
   return sweepsIn(rows).map(({ title, setting, lines }) => {
     const points = lines.map((line) => {
@@ -27,7 +30,7 @@ function shapeOf(rows: readonly Row[]) {
 
 const SIZES = [1024, 64, 256];
 
-test("a line for each engine, a point for each value, in their order", () => {
+test("a sweep has one line per engine and one point per value, in ascending order", () => {
   const rows = ["lsm", "hashlog", "null"].flatMap((engine) => {
     return SIZES.flatMap((valueBytes) => {
       return [1, 2].map((run) => varied({ engine, valueBytes }, { run, valueBytes }));
@@ -37,10 +40,10 @@ test("a line for each engine, a point for each value, in their order", () => {
     ["workloada", "valueBytes", "lsm 64: 2 256: 2 1024: 2", "hashlog 64: 2 256: 2 1024: 2"],
   ]);
   const two = rows.filter(({ valueBytes }) => valueBytes !== 256);
-  expect(shapeOf(two), "two values are no sweep").toEqual([]);
+  expect(shapeOf(two), "two values are too few for a sweep").toEqual([]);
 });
 
-test("other settings make other lines, and a second sweep makes charts of its own", () => {
+test("other settings get separate lines, and a second swept setting separate charts", () => {
   const settings = ["true", "false"].flatMap((tiered) => {
     return SIZES.flatMap((valueBytes) => {
       return [1, 2, 3, 4].map((clients) => ({ "lsm.tiered": tiered, valueBytes, clients }));
@@ -58,12 +61,12 @@ test("other settings make other lines, and a second sweep makes charts of its ow
   ]);
 });
 
-test("what follows from the setting is no setting of its own", () => {
+test("a setting that is derived from the swept setting is ignored", () => {
   const rows = [1, 2, 3].map((size) => varied({ memoryBytes: 4 * size, cacheBytes: size }));
   expect(shapeOf(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
 });
 
-test("a value at which all runs failed is a gap with its reason", () => {
+test("a value at which all runs failed becomes a gap, with the reason", () => {
   const failure = "ENGINE_NO_SPACE: the disk is full";
   const rows = SIZES.map((valueBytes) => {
     return varied({ valueBytes }, valueBytes === 256 ? { failure, operations: 0 } : {});
@@ -76,7 +79,7 @@ test("a value at which all runs failed is a gap with its reason", () => {
   ]);
 });
 
-test("what was computed is swept too, however often it was computed", () => {
+test("computed rows form a sweep too, even if their sample counts differ", () => {
   const rows = [1, 10, 100].map((tokens) => {
     const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };
     return makeRow({ engine: "computed", over: { factors, figures: { spread: 1 / tokens } } });
@@ -84,7 +87,7 @@ test("what was computed is swept too, however often it was computed", () => {
   expect(shapeOf(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
 });
 
-test("the answers of choose, which are named by their factors, are one sweep", () => {
+test("rows of `choose`, which are named after their factors, form one sweep", () => {
   const rows = [64, 256, 1024].flatMap((valueBytes) => {
     const factors = { value: `${valueBytes}` };
     const benchmark = `value ${valueBytes}`;
@@ -93,11 +96,11 @@ test("the answers of choose, which are named by their factors, are one sweep", (
     });
   });
   expect(shapeOf(rows)).toEqual([
-    ["all answers", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
+    ["all combinations", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
   ]);
 });
 
-test("the answers of start are a sweep for each of their workloads", () => {
+test("rows of `npm start` form one sweep per workload", () => {
   const rows = [1, 4, 16].flatMap((clients) => {
     return ["workloada", "workloadc"].map((workload) => {
       const over = { factors: { clients: `${clients}` }, concurrency: clients };
@@ -109,17 +112,17 @@ test("the answers of start are a sweep for each of their workloads", () => {
   );
 });
 
-test("results without factors are swept by their fields", () => {
+test("rows without factors form sweeps over their fields", () => {
   const cores = [1, 2, 4].map((count) => {
     const elapsedNs = count === 4 ? 1e8 : 1e10;
     return makeRow({ engine: "lmdb", intervals: 2, over: { cores: count, elapsedNs } });
   });
-  expect(shapeOf(cores), "too short a run tells nothing of cores").toEqual([
+  expect(shapeOf(cores), "a run that is too short does not show the effect of cores").toEqual([
     ["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"],
   ]);
 });
 
-test("the knee is where throughput over latency is highest, if more load was tried", () => {
+test("the knee maximises throughput / latency, and requires a point beyond it", () => {
   const at = (ratePerSec: number) => {
     const opsPerSec = Math.min(ratePerSec, 500);
     const mean = ratePerSec < 500 ? 1e6 : 1e9;

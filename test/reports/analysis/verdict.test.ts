@@ -17,7 +17,7 @@ function verdicts(results: readonly Result[], labels?: readonly string[]) {
   return buildComparisonSets(results, subjects).map(computeSetVerdict);
 }
 
-/** A row for each of the rates, run 1, 2, ... */
+/** Creates one row per rate, numbered run 1, 2, ... */
 function runs(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
   const options = { engine, intervals: 2, operations: ["READ"] };
   return rates.map((opsPerSec, i) => makeRow({ ...options, run: i + 1, opsPerSec, over }));
@@ -33,7 +33,7 @@ function text(rows: readonly Row[]): string {
 }
 
 describe("a ranking", () => {
-  test("gives the lead with its interval", () => {
+  test("states the lead with its confidence interval", () => {
     const rows = [...runs("lmdb", [50, 52, 54]), ...runs("hashlog", [100, 98, 110])];
     expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
     expect(text(rows)).toBe(
@@ -47,7 +47,7 @@ describe("a ranking", () => {
     expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
   });
 
-  test("is inconclusive for noisy runs, although their ranges are apart", () => {
+  test("is inconclusive for noisy runs, although their ranges do not overlap", () => {
     const rows = [...runs("lmdb", [50, 70, 89]), ...runs("hashlog", [120, 100, 90])];
     expect(places(rows)).toEqual([["hashlog", "lmdb"]]);
     expect(text(rows)).toBe(
@@ -57,7 +57,7 @@ describe("a ranking", () => {
     );
   });
 
-  test("calls stores equivalent only if the whole interval is within the margin", () => {
+  test("calls stores equivalent only if the entire interval is within the margin", () => {
     const rows = [...runs("lmdb", [100, 100.2, 100.1]), ...runs("hashlog", [102, 102.1, 102.3])];
     expect(text(rows)).toBe(
       "No leader: hashlog at 102 ops/s, lmdb at 100 ops/s. hashlog is equivalent (within 5 " +
@@ -65,7 +65,7 @@ describe("a ranking", () => {
     );
   });
 
-  test("names the decided pairs of a shared first place", () => {
+  test("names the conclusive pairs within a shared first place", () => {
     const rows = [
       ...runs("a", [100, 101, 102]),
       ...runs("b", [99, 100, 101]),
@@ -76,12 +76,12 @@ describe("a ranking", () => {
     expect(text(rows)).toBe(
       "No leader: a at 101 ops/s, b at 100 ops/s, noisy at 40.0 ops/s, c at 20.0 ops/s. a " +
         "against b and noisy is inconclusive: 1.01 times b (95 % interval: 0.33 to 3.07); 100 " +
-        "or more runs of each, or longer ones, would be needed to decide. Decided: a is " +
+        "or more runs of each, or longer ones, would be needed to decide. Conclusive: a is " +
         "ahead of c; b is ahead of c.",
     );
   });
 
-  test("offers its metric and the comparison of any two ranked groups", () => {
+  test("exposes its metric and the comparison of any two ranked groups", () => {
     const rows = [50, 100, 900].flatMap((rate, i) => {
       return runs(["lmdb", "hashlog", "null"][i]!, [rate, rate, rate]);
     });
@@ -92,7 +92,7 @@ describe("a ranking", () => {
     expect(verdict!.compare(lmdb!, harness!)).toBeUndefined();
   });
 
-  test("includes compactions, also beside an unusable store that does not report them", () => {
+  test("includes compactions, even if an unusable store does not report them", () => {
     const settling = (engine: string, rate: number, opsPerSec: number) => {
       return runs(engine, [rate, rate, rate], { settled: { ms: 1, opsPerSec } });
     };
@@ -103,7 +103,7 @@ describe("a ranking", () => {
     expect(text([...rows, ...writing])).toMatch(/^lazy was .* Pending compactions are not counted/);
   });
 
-  test("leaves out a store of which a run failed under the same conditions", () => {
+  test("excludes a store with a failed run under the same conditions", () => {
     const own = { properties: { skew: "0" }, factors: { skew: 0 } };
     const rows = [
       ...runs("lmdb", [50, 51, 52], own),
@@ -118,12 +118,14 @@ describe("a ranking", () => {
     expect(places([...rows, ...failed(1)])[0]).toEqual(["lsm"]);
   });
 
-  test("needs several seeds in virtual time", () => {
+  test("requires several seeds in virtual time", () => {
     const rows = [...runs("a", [50], { target: "sim" }), ...runs("b", [99], { target: "sim" })];
-    expect(text(rows)).toContain("no ranking: in virtual time another seed gives other values");
+    expect(text(rows)).toContain(
+      "not ranked: a simulated run gives different values with a different seed",
+    );
   });
 
-  test("leaves out what a time limit ended early", () => {
+  test("excludes runs that the time limit ended early", () => {
     const rows = [
       ...runs("sqlite", [500, 510, 520], { cutShortOf: 1_000_000 }),
       ...runs("lmdb", [50, 52, 54]),
@@ -133,7 +135,7 @@ describe("a ranking", () => {
     expect(text(rows)).toContain("Not ranked: sqlite (ended by the time limit)");
   });
 
-  test("says why a place below the leader is shared", () => {
+  test("explains why a place below the leader is shared", () => {
     const rows = [
       ...runs("hashlog", [1000, 1010, 1020]),
       ...runs("a", [40, 44, 42]),
@@ -144,23 +146,23 @@ describe("a ranking", () => {
     expect(text(rows)).toMatch(/\(their order is inconclusive; about \d+ runs of each would/);
   });
 
-  test.each([1, 2])("is not given with %d runs, and the verdict says why", (count) => {
+  test.each([1, 2])("is not given with %d runs, and the verdict explains why", (count) => {
     const rows = [
       ...runs("lmdb", [50, 51].slice(0, count)),
       ...runs("hashlog", [100, 101].slice(0, count)),
     ];
     expect(places(rows)).toEqual([]);
-    expect(text(rows)).toContain("no ranking");
-    expect(text(rows)).toContain("A ranking needs 3 runs of each.");
+    expect(text(rows)).toContain("not ranked");
+    expect(text(rows)).toContain("A ranking needs 3 runs of each store.");
     expect(text(rows)).not.toContain("fastest");
   });
 
   test("is not given when one store has too few runs", () => {
     const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100])];
-    expect(text(rows)).toBe("No ranking: it needs 3 runs of each, and there are of hashlog 1 run.");
+    expect(text(rows)).toBe("No ranking: each store needs 3 runs, but hashlog has 1 run.");
   });
 
-  test("leaves out the harness, interrupted rows and rows with errors", () => {
+  test("excludes the null engine, interrupted rows and rows with errors", () => {
     const rows = [
       ...runs("null", [9000, 9001, 9002]),
       ...runs("null valueBytes=10", [9500, 9501, 9502]),
@@ -177,15 +179,15 @@ describe("a ranking", () => {
     );
   });
 
-  test("tells errors that faults were to cause from others", () => {
+  test("distinguishes errors in runs with faults from other errors", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
     const rows = runs("redis", [100], { errors: 20, faults });
-    // The rate of older rows counts the failed operations too.
+    // Older rows have no `succeeded` field, and their rate includes failed operations.
     for (const row of rows) delete row.succeeded;
     expect(text(rows)).toContain("redis (20 operations failed in a run with faults)");
   });
 
-  test("of runs with faults says who lost what, best first, and not who is fast", () => {
+  test("of runs with faults reports losses, best store first, instead of speed", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
     const judged = (name: string, gone: number, staleReads: number, errors = 0) => {
       const counts = { reads: 1000, staleReads, writes: 500, writesMissed: 0, lostUpdates: gone };
@@ -205,7 +207,7 @@ describe("a ranking", () => {
     );
   });
 
-  test("writes from before the measurement are no part of those in it", () => {
+  test("counts lost writes from before the measurement separately", () => {
     const faults = [{ kind: "command", atMs: 1000, of: ["redis-cli flushall"] }];
     const counts = { reads: 0, staleReads: 0, writes: 430, writesMissed: 0, lostUpdates: 500 };
     const more = { gone: 70, goneEarlier: 430, versionsBehindMax: 0 };
@@ -216,15 +218,15 @@ describe("a ranking", () => {
     );
   });
 
-  test("is not given over latencies recorded for some only", () => {
+  test("is not given if only some stores recorded latencies", () => {
     const off: Partial<Row> = { perOperation: [], intervals: [] };
     const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100, 101, 102], off)];
     for (const row of rows) if (row.engine === "hashlog") delete row.latencyNs;
-    expect(text(rows)).toContain("latencies were recorded for some stores only");
+    expect(text(rows)).toContain("latencies were recorded for only some of the stores");
   });
 });
 
-describe("only equal conditions are compared", () => {
+describe("runs are not compared if they differ in", () => {
   test.each([
     ["durability", { durability: "sync" }],
     ["concurrency", { concurrency: 64 }],
@@ -270,7 +272,7 @@ describe("an open loop", () => {
     expect(text(rows)).toContain("quick had the lowest p99 response time");
   });
 
-  test("an invalid run is not ranked", () => {
+  test("excludes an invalid run from the ranking", () => {
     const rows = [1, 2, 3].flatMap((run) => [
       row("slow", run, 1e7),
       row("quick", run, 1000, run === 2),
@@ -280,18 +282,18 @@ describe("an open loop", () => {
   });
 });
 
-describe("over several sets", () => {
+describe("the verdict over several comparison sets", () => {
   const led = (engine: string, benchmark: string): Row[] => [
     ...runs(engine, [100, 101, 102], { benchmark }),
     ...runs("z", [50, 51, 52], { benchmark }),
   ];
 
-  test("one leader", () => {
+  test("names a store that led in all of them", () => {
     const rows = [...led("hashlog", "a"), ...led("hashlog", "b"), ...led("hashlog", "c")];
     expect(text(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
   });
 
-  test("several leaders, a tie and an unranked set", () => {
+  test("counts the sets of each leader, and the tied and unranked sets", () => {
     const rows = [
       ...led("hashlog", "a"),
       ...led("hashlog", "b"),
@@ -309,7 +311,7 @@ describe("over several sets", () => {
     );
   });
 
-  test("a clear lead counts among any number of ties", () => {
+  test("reports a clear lead, however many ties there are", () => {
     const tied = (benchmark: string) => {
       return ["hashlog", "z"].flatMap((engine) => runs(engine, [1, 2, 3], { benchmark }));
     };
@@ -321,12 +323,12 @@ describe("over several sets", () => {
     );
   });
 
-  test("no rows at all", () => {
+  test("reports that nothing was measured if there are no rows", () => {
     expect(text([])).toBe("Nothing was measured: the result has no rows.");
   });
 });
 
-test("results of one machine are compared, engines side by side, under their labels", () => {
+test("results from one machine are compared by label, grouped by engine", () => {
   const results = [
     makeResult([...runs("hashlog", [50, 51, 52]), ...runs("lmdb", [5, 6, 7])]),
     makeResult([...runs("hashlog", [100, 101, 102])]),
@@ -335,17 +337,17 @@ test("results of one machine are compared, engines side by side, under their lab
   const names = verdict!.set.groups.map((group) => group.subject.name);
   expect(names).toEqual(["hashlog · before", "hashlog · after", "lmdb · before"]);
   expect(verdict!.text).toContain("hashlog · after was fastest");
-  expect(verdict!.text).toContain("Runs of different results were not interleaved");
+  expect(verdict!.text).toContain("Runs from different results were not interleaved");
 });
 
-test("labels are told apart", () => {
+test("duplicate result labels are made unique", () => {
   const result = makeResult([]);
   const title = "Engines under YCSB A, 2026-01-31 12:00:00 UTC";
   expect(labelResults([result, result])).toEqual([title, `${title} (2)`]);
   expect(labelResults([result, result], ["x"])).toEqual(["x", title]);
 });
 
-test("a store that another has beaten is no contender, although it shares the first place", () => {
+test("a beaten store is not a contender, even if it shares first place", () => {
   const rows = [
     ...runs("lsm", [200, 201, 199, 200, 202, 200]),
     ...runs("hashlog", [100, 101, 99, 100, 101, 100]),
@@ -364,15 +366,15 @@ test("the summary names the comparison that the fewest runs would decide", () =>
     ],
   );
   expect(text(rows)).toMatch(
-    /about \d runs of each would decide near, and 100 or more all of them/,
+    /for near, about \d runs of each would decide; deciding all of them needs 100 or more runs/,
   );
 });
 
-test("a store that leaves its compactions undone is not ranked with compactions included", () => {
+test("a store with pending compactions is not ranked when compactions are included", () => {
   const settle = (row: Row) => ({ ...row, settled: { ms: 1, opsPerSec: row.opsPerSec } });
   const never = runs("never", [900, 910, 905], { compactionLeftBytes: 2 ** 30 });
   expect(text([...never, ...runs("eager", [100, 101, 99])].map(settle))).toContain(
-    "Not ranked: never (it left 1.00 GiB of compactions undone)",
+    "Not ranked: never (1.00 GiB of compactions were still pending)",
   );
 });
 
@@ -386,6 +388,7 @@ test("runs whose records could not be read do not show that nothing was lost", (
   } as Row["staleness"];
   const rows = runs("lsm", [1], { faults: [{ kind: "kill", atMs: 0, of: ["n1"] }], staleness });
   expect(text(rows)).toBe(
-    "lsm: no loss was seen, but its runs are unusable (4 records could not be read at the end).",
+    "lsm: no loss was observed, but its runs are unusable (4 " +
+      "records could not be read at the end).",
   );
 });

@@ -16,14 +16,14 @@ function rows(list: readonly Row[]): Record<string, string>[] {
 }
 
 describe("rows.csv", () => {
-  test("the cache of a cluster that ran already is not known", () => {
+  test("leaves the cache size of an already running cluster empty", () => {
     const caches = ["processes", "remote"].map(
       (target) => rows([makeRow({ over: { target } })])[0],
     );
     expect(caches.map((line) => line!.cacheBytes)).toEqual(["67108864", ""]);
   });
 
-  test("a line over all operations, then one for each operation of each run", () => {
+  test("has an overall line, then one line per operation, for each run", () => {
     const list = [makeRow(), makeRow({ run: 2 })];
     const lines = rows(list);
     expect(lines.map((line) => [line.run, line.operation])).toEqual([
@@ -45,7 +45,7 @@ describe("rows.csv", () => {
     expect(lines[1]).toMatchObject({ seed: "42", cacheBytes: "67108864", partial: "false" });
   });
 
-  test("what it cost, an operation; a figure that the system does not tell is empty", () => {
+  test("has the costs per operation, and empty cells for unavailable metrics", () => {
     const row = makeRow();
     expect(rows([row])[1]).toMatchObject({
       cpuNsPerOperation: "2500",
@@ -60,7 +60,7 @@ describe("rows.csv", () => {
     expect(rows([old])[0]).toMatchObject({ cpuNsPerOperation: "", peakAnonymousBytes: "" });
   });
 
-  test("of a cluster how it is made and asked, else nothing", () => {
+  test("has a cluster's size and consistency settings, which are otherwise empty", () => {
     const shape = { nodes: 5, n: 3, level: "QUORUM", conflicts: "dvv", fanOut: "all" };
     const [cluster] = rows([makeRow({ over: { cluster: shape } })]);
     expect(cluster).toMatchObject({ clusterNodes: "5", clusterN: "3", clusterR: "" });
@@ -69,7 +69,7 @@ describe("rows.csv", () => {
     expect(alone).toMatchObject({ clusterNodes: "", clusterConflicts: "" });
   });
 
-  test("of an experiment: factors, faults, staleness, availability, failure", () => {
+  test("has an experiment's factors, faults, staleness, availability and failure", () => {
     const faults = [
       { kind: "kill", atMs: 5000, forMs: 10_000, of: ["n1", "n2"] },
       { kind: "slow", atMs: 7000, of: ["n3"] },
@@ -98,7 +98,7 @@ describe("rows.csv", () => {
     expect(lines.at(-1)).toMatchObject({ factorR: "2", failure: "CLUSTER_TIMEOUT: none" });
   });
 
-  test("open loop: both clocks", () => {
+  test("has both service and response times for an open loop", () => {
     const loop = {
       kind: "open",
       arrivals: "poisson",
@@ -114,25 +114,25 @@ describe("rows.csv", () => {
   });
 
   test.each(["=1+1", "+1", "-1", "@x", "\tx", "\rx", "＝1"])(
-    "text that a spreadsheet would run is disarmed: %j",
+    "escapes text that a spreadsheet would run as a formula: %j",
     (engine) => {
       expect(rows([makeRow({ engine })])[0]!.engine).toBe(`'${engine}`);
     },
   );
 
-  test("quotes, commas and line ends survive", () => {
+  test("preserves quotes, commas and line breaks", () => {
     const engine = 'my "own", engine\nof two lines';
     expect(rows([makeRow({ engine })])[0]!.engine).toBe(engine);
   });
 
-  test("a negative number stays a number", () => {
+  test("does not escape a negative number", () => {
     const row = makeRow({ over: { warmup: { operations: 0, ms: -1 } } });
     expect(rows([row])[0]!.warmupMs).toBe("-1");
   });
 });
 
 describe("intervals.csv", () => {
-  test("a line for each interval, warm-up included", () => {
+  test("has one line per interval, including the warm-up", () => {
     const row = makeRow({ intervals: 3 });
     const lines = parseCsv(formatIntervalsCsv([makeResult([row])], ["label"]));
     expect(lines.map((line) => line.warmup)).toEqual(["true", "false", "false"]);
@@ -144,7 +144,7 @@ describe("intervals.csv", () => {
     expect(lines[1]).toMatchObject({ startMs: "1000", durationMs: "1000", clock: "service" });
   });
 
-  test("without latencies the cells are empty", () => {
+  test("has empty latency cells if latencies were not recorded", () => {
     const row = makeRow({ intervals: 1 });
     delete row.intervals[0]!.latencyNs;
     const [line] = parseCsv(formatIntervalsCsv([makeResult([row])], ["label"]));
@@ -152,7 +152,7 @@ describe("intervals.csv", () => {
   });
 });
 
-test("every file tells runs apart that have the same number, in its last columns", () => {
+test("the last columns of every CSV file distinguish runs with the same number", () => {
   const over = { events: [{ kind: "flush", startMs: 0 }], samples: [{ atMs: 0, stats: { z: 1 } }] };
   const list = [1, 8].flatMap((concurrency) =>
     [0.5, 0.99].map((theta) => makeRow({ over: { ...over, concurrency, factors: { theta } } })),
@@ -175,7 +175,7 @@ test("every file tells runs apart that have the same number, in its last columns
 });
 
 describe("medians.csv", () => {
-  test("the lowest and the highest run stand behind all other columns", () => {
+  test("has the lowest and highest run in columns after the medians", () => {
     const list = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, over: { opsPerSec } }));
     const [line] = parseCsv(formatMediansCsv([makeResult(list)], ["label"]));
     const p99s = list.map(({ latencyNs }) => latencyNs!.p99);
@@ -191,7 +191,7 @@ describe("medians.csv", () => {
     expect(names.indexOf("lowestOpsPerSec")).toBeGreaterThan(names.indexOf("predictionRmse"));
   });
 
-  test("a line for each setting and operation: medians, and how far predictions were off", () => {
+  test("has the medians and prediction error for each setting and operation", () => {
     const quorum = { r: 1, w: 1, predicted: 0.05 };
     const runs = [4000, 5000, 9000].map((staleReads, i) => {
       return makeQuorumRow({ ...quorum, run: i + 1, staleReads, over: { opsPerSec: 10 ** i } });
@@ -212,7 +212,7 @@ describe("medians.csv", () => {
       staleFractionLow: String(runs[0]!.staleness!.interval[0]),
       staleFractionHigh: String(runs[2]!.staleness!.interval[1]),
     });
-    // One setting is off by nothing, and one by 3 points.
+    // One prediction is exact, and the other is off by 3 percentage points.
     expect(Number(lines[0]!.predictionRmse)).toBeCloseTo(Math.sqrt(0.03 ** 2 / 2), 10);
   });
 });
@@ -224,7 +224,7 @@ describe("events.csv and samples.csv", () => {
     { kind: "compaction", startMs: 50 },
   ];
 
-  test("a line for each event, merged ones with their number", () => {
+  test("have one line per event, with a count for merged events", () => {
     const row = makeRow({ over: { events } });
     const lines = parseCsv(formatEventsCsv([makeResult([row, makeRow({ run: 2 })])], ["label"]));
     expect(lines).toHaveLength(3);
@@ -249,7 +249,7 @@ describe("events.csv and samples.csv", () => {
     expect(lines[2]).toMatchObject({ kind: "compaction", endMs: "", busyMs: "", count: "1" });
   });
 
-  test("a line for each sample, a column for each figure that any has", () => {
+  test("have one line per sample, and a column for each statistic of any run", () => {
     const of = (stats: Record<string, number>) => [{ atMs: 0, stats }];
     const first = makeRow({ over: { samples: of({ diskBytes: 5 }) } });
     const second = makeRow({ run: 2, over: { samples: of({ stalls: 1, engine: 9 }) } });
@@ -263,7 +263,7 @@ describe("events.csv and samples.csv", () => {
     expect(lines[1]!.engine).toBe("hashlog");
   });
 
-  test("without any there is a head alone", () => {
+  test("contain only a header if there are no events or samples", () => {
     const results = [makeResult([makeRow()])];
     expect(formatEventsCsv(results, ["label"]).split("\n")).toHaveLength(2);
     expect(formatSamplesCsv(results, ["label"]).split("\n")).toHaveLength(2);

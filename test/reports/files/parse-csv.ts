@@ -1,6 +1,6 @@
 // Reads CSV independently of the code that writes it.
 
-/** Enough of RFC 4180 to read back what was written. */
+/** Implements enough of RFC 4180 to read back the files that ringbench writes. */
 export function parseCsv(text: string): Record<string, string>[] {
   const rows: string[][] = [[]];
   const cell = /("(?:[^"]|"")*"|[^,\n]*)(,|\n|$)/gy;

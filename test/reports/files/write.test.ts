@@ -32,7 +32,7 @@ const OPEN = {
 } as const;
 
 describe("writeReport", () => {
-  test("writes every kind of file, and says where", async () => {
+  test("writes every kind of file, and returns their paths", async () => {
     const result = makeResult([makeRow(), makeRow({ run: 2 })]);
     const paths = await writeReport(join(dir, "new"), [result]);
     expect(parseResult(readFileSync(paths.results[0]!, "utf8"))).toEqual(result);
@@ -51,7 +51,7 @@ describe("writeReport", () => {
     ]);
   });
 
-  test("the interval log adds up to the row, warm-up left out, tags are operations", async () => {
+  test("writes an interval log that sums to the row, tagged by operation", async () => {
     const row = makeRow();
     const paths = await writeReport(dir, [makeResult([row])]);
     const summary = summarizeLog(readFileSync(paths.hlogs[0]!, "utf8"));
@@ -63,7 +63,7 @@ describe("writeReport", () => {
     expect(readFileSync(paths.hgrms[0]!, "utf8")).toContain("Total count    =         7500");
   });
 
-  test("open loop has response times in files of their own", async () => {
+  test("writes the response times of an open loop to separate files", async () => {
     const row = makeRow({ loop: OPEN });
     const paths = await writeReport(dir, [makeResult([row])]);
     expect(paths.hlogs.map((path) => basename(path))).toEqual([
@@ -76,7 +76,7 @@ describe("writeReport", () => {
     expect(service.p50).toBeLessThan(response.p50);
   });
 
-  test("recorded maxima give the same logs as histograms without them", async () => {
+  test("writes the same logs with and without recorded maxima", async () => {
     const row = makeRow({ loop: OPEN });
     const maximaOf = (histograms: Readonly<Record<string, string>>) =>
       Object.fromEntries(Object.entries(histograms).map(([k, v]) => [k, decodeBase64(v).max]));
@@ -92,7 +92,7 @@ describe("writeReport", () => {
     expect(await logsOf({ ...row, intervals })).toEqual(await logsOf(row));
   });
 
-  test("names stay in the folder, apart from each other, whatever engines are called", async () => {
+  test("makes file names safe and unique, whatever the engines are called", async () => {
     const engines = ["../../evil", "a/b", "a:b", "A:B", ".hidden", "x".repeat(300), "<script>"];
     const rows = engines.map((engine) => makeRow({ engine, intervals: 2 }));
     const paths = await writeReport(dir, [makeResult(rows)]);
@@ -106,7 +106,7 @@ describe("writeReport", () => {
     expect(readdirSync(home)).toHaveLength(2 * engines.length);
   });
 
-  test("names have the settings in which runs differ, and keep the number of the run", async () => {
+  test("puts differing settings and the run number into file names", async () => {
     const rows = [1, 8].map((concurrency) => makeRow({ over: { concurrency } }));
     const long = makeRow({ engine: "x".repeat(300), run: 3, over: { concurrency: 8 } });
     const { hlogs } = await writeReport(dir, [makeResult([...rows, long])]);
@@ -117,7 +117,7 @@ describe("writeReport", () => {
     expect(hlogs[2]).toMatch(/x-run3\.hlog$/);
   });
 
-  test("rows of one name take one try each for a name of their own", async () => {
+  test("finds a unique file name for equally named rows in constant time", async () => {
     const lowered = vi.spyOn(String.prototype, "toLowerCase");
     const callsOf = async (count: number) => {
       const rows = Array.from({ length: count }, () => makeRow({ intervals: 1 }));
@@ -131,13 +131,13 @@ describe("writeReport", () => {
     lowered.mockRestore();
   });
 
-  test("an operation's name cannot break the log", async () => {
+  test("sanitises operation names that would break the log format", async () => {
     const paths = await writeReport(dir, [makeResult([makeRow({ operations: ["A, B\nC"] })])]);
     const summary = summarizeLog(readFileSync(paths.hlogs[0]!, "utf8"));
     expect(summary.tags.map((tag) => tag.tag)).toEqual(["A__B_C"]);
   });
 
-  test("several results: numbered, and in one page", async () => {
+  test("numbers several results, and combines them in one page", async () => {
     const paths = await writeReport(dir, [makeResult([makeRow()]), makeResult([makeRow()])], {
       labels: ["before", "after"],
     });
@@ -146,7 +146,7 @@ describe("writeReport", () => {
     expect(readFileSync(paths.html, "utf8")).toContain("hashlog · after");
   });
 
-  test("a damaged histogram is an error that says whose, before the page is written", async () => {
+  test("fails on a damaged histogram before it writes the page", async () => {
     const row = makeRow();
     row.perOperation[0]!.serviceHistogram = "HIST";
     await expect(writeReport(dir, [makeResult([row])])).rejects.toThrow(
@@ -155,7 +155,7 @@ describe("writeReport", () => {
     expect(readdirSync(dir)).not.toContain("report.html");
   });
 
-  test("without recorded latencies there are no histograms, and all else", async () => {
+  test("writes everything except histograms if latencies were not recorded", async () => {
     const row = makeRow({ over: { perOperation: [], intervals: [] } });
     delete row.latencyNs;
     const paths = await writeReport(dir, [makeResult([row])]);

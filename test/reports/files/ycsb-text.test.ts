@@ -22,15 +22,15 @@ function operation(name: string, values: readonly number[], over = {}): Operatio
   };
 }
 
-/** 2000 operations in 1234.9 ms. */
+/** Creates a row of 2000 operations in 1234.9 ms. */
 function row(perOperation: readonly OperationResult[], over: Partial<Row> = {}): Row {
   const elapsedNs = 1_234_900_000;
   const opsPerSec = 2000 / (elapsedNs / 1e9);
   return makeRow({ over: { perOperation: [...perOperation], elapsedNs, opsPerSec, ...over } });
 }
 
-describe("YCSB's text", () => {
-  test("line by line as its default exporter prints it", () => {
+describe("the YCSB text output", () => {
+  test("matches YCSB's default exporter line by line", () => {
     const read = operation("READ", [1999, 2000, 2001, 2002], {
       returns: { OK: 4, NOT_FOUND: 1 },
     });
@@ -74,12 +74,12 @@ describe("YCSB's text", () => {
     [100, "100th"],
     [99.9, "99.9"],
     [99.99, "99.99"],
-  ])("percentile %d is %sPercentileLatency(us)", (percentile, name) => {
+  ])("labels percentile %d as %sPercentileLatency(us)", (percentile, name) => {
     const text = formatYcsbText(row([operation("READ", [5000])]), { percentiles: [percentile] });
     expect(text).toContain(`[READ], ${name}PercentileLatency(us), 5\n`);
   });
 
-  test("measurement.interval chooses between service, response and both", () => {
+  test("shows service time, response time or both, as measurement.interval selects", () => {
     const both = row([operation("READ", [1000], { responseHistogram: histogram([9000]) })]);
     const max = (interval: "op" | "intended" | "both") =>
       formatYcsbText(both, { interval }).match(/^.*MaxLatency.*$/gm);
@@ -91,7 +91,7 @@ describe("YCSB's text", () => {
     ]);
   });
 
-  test("only failures: an empty block, as in YCSB; without latencies counts alone", () => {
+  test("prints zeros if all operations failed, and only counts without latencies", () => {
     const failed: OperationResult = { operation: "READ", count: 3, returns: { ERROR: 3 } };
     expect(formatYcsbText(row([failed]))).toContain(
       "[READ], Operations, 0\n[READ], AverageLatency(us), 0.0\n[READ], MinLatency(us), 0\n",
@@ -101,12 +101,12 @@ describe("YCSB's text", () => {
     expect(formatYcsbText(off)).toMatch(/\[READ\], Operations, 3\n\[READ\], Return=ERROR, 3\n$/);
   });
 
-  test("a run below a millisecond has the row's own throughput", () => {
+  test("uses the row's own throughput for a run shorter than a millisecond", () => {
     const text = formatYcsbText(row([], { elapsedNs: 500_000, opsPerSec: 2e7 }));
     expect(text).toBe("[OVERALL], RunTime(ms), 0\n[OVERALL], Throughput(ops/sec), 2.0E7\n");
   });
 
-  test("the throughput is of all operations, whatever became of them, as in YCSB", () => {
+  test("includes failed operations in the throughput, as YCSB does", () => {
     const returns = { OK: 500, ERROR: 1500 };
     const read: OperationResult = { operation: "READ", count: 2000, returns };
     const counts = { operations: 2000, succeeded: 500, errors: 1500, opsPerSec: 500 / 1.2349 };
@@ -115,20 +115,20 @@ describe("YCSB's text", () => {
     expect(text).toContain("[READ], Return=OK, 500\n[READ], Return=ERROR, 1500\n");
   });
 
-  test("an interrupted run is labelled, a whole one is not", () => {
+  test("labels an interrupted run as partial, but not a complete run", () => {
     const options = { engine: "hashlog", intervals: 2, operations: ["READ"] };
     const whole = makeRow({ ...options, over: { partial: false } });
     expect(formatYcsbText(whole)).not.toContain("Partial");
     expect(formatYcsbText({ ...whole, partial: true })).toContain("[OVERALL], Partial, 1\n");
   });
 
-  test("a damaged histogram is a typed error", () => {
+  test("throws a ReportError for a damaged histogram", () => {
     const bad = row([operation("READ", [], { serviceHistogram: "AAAA" })]);
     expect(() => formatYcsbText(bad)).toThrow(ReportError);
   });
 });
 
-test("YCSB's JSON array, as Jackson spaces it", () => {
+test("the YCSB JSON array is formatted as Jackson formats it", () => {
   const text = formatYcsbJsonArray(row([]));
   expect(text).toBe(
     [

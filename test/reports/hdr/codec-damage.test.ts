@@ -15,7 +15,7 @@ import {
   V2_HEADER_REST,
 } from "./support.ts";
 
-describe("damage is a typed error with its position", () => {
+describe("decoding damaged input", () => {
   const good = encode(recordAll([1, 5000]));
   const v1 = `1c849321 00000004 ${V2_HEADER_REST}`;
   const v2 = (counts: string) => {
@@ -23,43 +23,51 @@ describe("damage is a typed error with its position", () => {
     return hex(`1c849313 ${length} ${V2_HEADER_REST} ${counts}`);
   };
   const cases: [string, Uint8Array, number][] = [
-    ["nothing", hex(""), 0],
-    ["half a cookie", hex("1c84"), 2],
-    ["another cookie", hex("deadbeef00000000"), 0],
-    ["half a header", good.subarray(0, 20), 20],
-    ["half the counts", good.subarray(0, good.length - 1), 4],
+    ["empty input", hex(""), 0],
+    ["a truncated cookie", hex("1c84"), 2],
+    ["an unknown cookie", hex("deadbeef00000000"), 0],
+    ["a truncated header", good.subarray(0, 20), 20],
+    ["truncated counts", good.subarray(0, good.length - 1), 4],
     ["trailing bytes", Uint8Array.from([...good, 0]), 4],
-    ["a count that is cut off", v2("0280"), 41],
-    ["a run beyond the range", v2("02 ffffffffffffffffff"), 41],
-    ["a run of 2^31", v2("ffffffff0f"), 40],
+    ["a truncated varint count", v2("0280"), 41],
+    ["a run of zeros beyond the range", v2("02 ffffffffffffffffff"), 41],
+    ["a run of 2^31 zeros", v2("ffffffff0f"), 40],
     ["a count beyond 2^53", v2("feffffffffffffffff"), 40],
     ["a sum beyond 2^53", v2("feffffffffffff1f 02"), 48],
-    ["a half word", hex(`${v1.replace("00000004", "00000003")} 000102`), 43],
+    ["a partial word", hex(`${v1.replace("00000004", "00000003")} 000102`), 43],
     ["a negative word", hex(`${v1} 0001ffff`), 42],
-    ["words of no bytes", hex(`${v1.replace("1c849321", "1c849301")} 00010002`), 0],
-    ["7 digits", hex(`1c849388 00000007 0000000000000001 00000000d693a400 0000000000000006`), 4],
-    ["a lowest value of 0", hex(`1c849388 00000003 ${"0".repeat(48)}`), 4],
-    ["a highest below the lowest", hex(`1c849388 00000003 ${"0".repeat(15)}9${"0".repeat(32)}`), 4],
-    ["an envelope that is cut off", hex("1c84931400"), 5],
-    ["a wrong length of the envelope", hex("1c84931400000009 00"), 4],
-    ["no zlib stream", envelope("1c849314", hex("0102030405")), 8],
-    ["half a zlib stream", envelope("1c849314", deflateSync(good).subarray(0, 20)), 8],
-    ["V2 in the envelope of V1", envelope("1c849322", deflateSync(good)), 0],
+    ["a word size of 0", hex(`${v1.replace("1c849321", "1c849301")} 00010002`), 0],
     [
-      "an envelope in an envelope",
+      "7 significant digits",
+      hex(`1c849388 00000007 0000000000000001 00000000d693a400 0000000000000006`),
+      4,
+    ],
+    ["a lowest value of 0", hex(`1c849388 00000003 ${"0".repeat(48)}`), 4],
+    [
+      "a highest value below the lowest",
+      hex(`1c849388 00000003 ${"0".repeat(15)}9${"0".repeat(32)}`),
+      4,
+    ],
+    ["a truncated compression header", hex("1c84931400"), 5],
+    ["a wrong length in the compression header", hex("1c84931400000009 00"), 4],
+    ["an invalid zlib stream", envelope("1c849314", hex("0102030405")), 8],
+    ["a truncated zlib stream", envelope("1c849314", deflateSync(good).subarray(0, 20)), 8],
+    ["a V2 payload with a V1 compression header", envelope("1c849322", deflateSync(good)), 0],
+    [
+      "a doubly compressed payload",
       envelope("1c849314", deflateSync(encodeCompressed(recordAll([1])))),
       0,
     ],
-    ["a bomb", envelope("1c849314", deflateSync(new Uint8Array(60_000_000))), 8],
+    ["a decompression bomb", envelope("1c849314", deflateSync(new Uint8Array(60_000_000))), 8],
   ];
 
-  test.each(cases)("%s", (_, bytes, position) => {
+  test.each(cases)("reports the error position for %s", (_, bytes, position) => {
     const error = errorOf(() => decode(bytes));
     expect(error.code).toBe("HDR_FORMAT");
     expect(error.position).toBe(position);
   });
 
-  test("base64", () => {
+  test("reports the error position for invalid base64", () => {
     const text = encodeBase64(recordAll([1]));
     for (const [damaged, position] of [
       ["", 0],
@@ -73,13 +81,14 @@ describe("damage is a typed error with its position", () => {
     }
   });
 
-  test("a DoubleHistogram is named as such", () => {
+  test("rejects a DoubleHistogram as unsupported", () => {
     expect(errorOf(() => decode(hex("0c72124e 00000000"))).code).toBe("HDR_UNSUPPORTED");
     expect(errorOf(() => decode(hex("0c72124f 00000000"))).code).toBe("HDR_UNSUPPORTED");
   });
 
-  test("a count beyond the cells of the range; empty cells of V1 there are passed over", () => {
-    // Digits 0 and a highest value of 7: bucket 0 has the cells 0 and 1, two more have one each.
+  test("rejects a count beyond the range, but ignores empty V1 cells there", () => {
+    // With 0 significant digits and a highest value of 7, bucket 0 has cells 0 and 1, and two more
+    // buckets have one cell each.
     const header = "00000000 00000000 0000000000000001 0000000000000007 3ff0000000000000";
     const v1 = (words: string) => hex(`1c849321 0000000a ${header} ${words}`);
     expect(decode(v1("0001 0000 0000 0005 0000")).max).toBe(7);
@@ -91,12 +100,12 @@ describe("damage is a typed error with its position", () => {
     expect(errorOf(() => decode(v2("07 02 02"))).position).toBe(41);
   });
 
-  test("a highest value beyond 2^53 is read as long as no count is there", () => {
+  test("accepts a highest value beyond 2^53 as long as no count lies there", () => {
     const header = `00000000 00000002 0000000000000001 7fffffffffffffff 3ff0000000000000`;
     const histogram = decode(hex(`1c849313 00000001 ${header} 02`));
     expect(histogram.highestTrackableValue).toBe(Number.MAX_SAFE_INTEGER);
     expect(histogram.totalCount).toBe(1);
-    // 2^53 - 1 is in the last of 47 * 128 cells; the one after it is 2^53.
+    // 2^53 - 1 is in the last of 47 * 128 cells; the next cell starts at 2^53.
     const beyond = errorOf(() => decode(hex(`1c849313 00000003 ${header} ff5d 02`)));
     expect([beyond.code, beyond.position]).toEqual(["HDR_FORMAT", 42]);
     expect(decode(hex(`1c849313 00000003 ${header} fd5d 02`)).max).toBe(Number.MAX_SAFE_INTEGER);
@@ -118,10 +127,10 @@ test("damaged bytes give a histogram or a typed error, never anything else", () 
     ],
     refusals: ["HDR_FORMAT"],
     takes(input, sample) {
-      // Damage inside a stream that inflates well reaches the counts.
+      // Compress some damaged inputs, so that the damage gets past zlib and reaches the counts.
       const isWrapped = input.length % 3 === 0 && Buffer.compare(input, sample) !== 0;
       const result = decode(isWrapped ? envelope("1c849314", deflateSync(input)) : input);
-      assert(decode(encode(result)).equals(result), "it comes back as another");
+      assert(decode(encode(result)).equals(result), "the histogram changed in a round trip");
       return true;
     },
   });

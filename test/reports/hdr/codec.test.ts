@@ -22,8 +22,8 @@ import {
   V2_HEADER_REST,
 } from "./support.ts";
 
-describe("V2 bytes of the Java library", () => {
-  test("values over the whole range", () => {
+describe("the V2 encoding", () => {
+  test("matches the Java library for values over the entire range", () => {
     const histogram = recordAll(
       [0, 1, 2, 2, 2, 300, 2 ** 31 - 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 1099511640121, 2 ** 52],
       { highestTrackableValue: Number.MAX_SAFE_INTEGER, significantDigits: 2 },
@@ -44,7 +44,7 @@ describe("V2 bytes of the Java library", () => {
     expect(decoded.max).toBe(Number.MAX_SAFE_INTEGER);
   });
 
-  test("a unit above 1, and an empty one", () => {
+  test("matches the Java library for a unit above 1, and for an empty histogram", () => {
     const options = { lowestDiscernibleValue: 1000, highestTrackableValue: 3.6e9 };
     const histogram = recordAll([5, 1024, 123456, 3599999999], options);
     const java = `1c849313 0000000a 00000000 00000003 00000000000003e8 00000000d693a400
@@ -58,7 +58,7 @@ describe("V2 bytes of the Java library", () => {
     expect(decode(hex(empty)).totalCount).toBe(0);
   });
 
-  test("maximum and sum of encoded ones are those of decoded ones, also across layouts", () => {
+  test("gives the same maximum and sum without decoding, even across layouts", () => {
     for (const significantDigits of [2, 3]) {
       for (const values of [[], [0], [42, 5e6, 7e9]]) {
         const histogram = recordAll(values, { significantDigits });
@@ -72,7 +72,7 @@ describe("V2 bytes of the Java library", () => {
     }
   });
 
-  test("base64 of the JavaScript and Go libraries", () => {
+  test("of the JavaScript and Go libraries is decoded from base64", () => {
     const one = decodeBase64("HISTFAAAACJ4nJNpmSzMwMDAxMDAwMjAwMDMAAGMUJoJxg9mAgA1TQGm");
     expect([...one.recordedCells()]).toEqual([{ lowestValue: 42, highestValue: 42, count: 1 }]);
     const other = decodeBase64("HISTFAAAAB542pNpmSzMwMDAxAABzFCaEUoz2X+AMIKZAEARAtM=");
@@ -82,7 +82,7 @@ describe("V2 bytes of the Java library", () => {
     expect(empty.highestTrackableValue).toBe(1000);
   });
 
-  test("ours is theirs: the same payload in an envelope that starts HISTFAAA", () => {
+  test("has the same payload as other libraries, and starts with HISTFAAA in base64", () => {
     const histogram = recordAll([42], { highestTrackableValue: 2 });
     const text = encodeBase64(histogram);
     expect(text).toMatch(/^HISTFAAA/);
@@ -91,8 +91,8 @@ describe("V2 bytes of the Java library", () => {
   });
 });
 
-describe("round trip", () => {
-  test("decode(encode) is the same, plain, compressed and as base64", () => {
+describe("a round trip", () => {
+  test("preserves any histogram, whether plain, compressed or in base64", () => {
     const options = fc.record({
       lowestDiscernibleValue: fc.integer({ min: 1, max: 2 ** 20 }),
       significantDigits: fc.integer({ min: 0, max: 3 }),
@@ -118,7 +118,7 @@ describe("round trip", () => {
     fc.assert(property, { seed: SEED, numRuns: 200 });
   });
 
-  test("5 digits", () => {
+  test("preserves a histogram with 5 significant digits", () => {
     const histogram = recordAll([3, 123_456_789, 123_457_890, 2 ** 40], { significantDigits: 5 });
     const twin = decodeBase64(encodeBase64(histogram));
     expect(twin.equals(histogram)).toBe(true);
@@ -126,7 +126,7 @@ describe("round trip", () => {
   });
 });
 
-describe("V0 and V1", () => {
+describe("the V0 and V1 encodings", () => {
   const expected = new Histogram({ highestTrackableValue: 3.6e9 });
   expected.record(0);
   expected.recordCount(1, 2);
@@ -137,7 +137,7 @@ describe("V0 and V1", () => {
     8: "0000000000000001 0000000000000002 0000000000000000 0000000000000003",
   };
 
-  test.each(["2", "4", "8"])("words of %s bytes", (size) => {
+  test.each(["2", "4", "8"])("are decoded with %s-byte words", (size) => {
     const counts = words[size]!;
     const length = (Number(size) * 4).toString(16).padStart(8, "0");
     const v0 = hex(`1c8493${size}8 ${V0_RANGE} 0000000000000099 ${counts}`);
@@ -147,7 +147,7 @@ describe("V0 and V1", () => {
       decode(v1),
       decode(envelope(`1c8493${size}9`, deflateSync(v0))),
       decode(envelope(`1c8493${size}2`, deflateSync(v1))),
-      // The lowest bit of the size is a flag of later writers.
+      // Later encoders use the lowest bit of the word size as a flag.
       decode(hex(`1c8493${Number(size) + 1}1 ${length} ${V2_HEADER_REST} ${counts}`)),
     ];
     for (const histogram of decoded) {
@@ -156,7 +156,7 @@ describe("V0 and V1", () => {
     }
   });
 
-  test("a count beyond 32 bits, as Java reads it", () => {
+  test("may have a count beyond 32 bits, which is read as Java reads it", () => {
     const histogram = decode(
       hex(`1c849388 ${V0_RANGE} 0000000000000006 ${words[8]!.slice(0, -16)} 0000000100000003`),
     );

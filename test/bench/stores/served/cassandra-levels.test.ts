@@ -10,7 +10,7 @@ import {
 const ONE_CENTRE = { near: 3, perCentre: [3] };
 const TWO_CENTRES = { near: 3, perCentre: [3, 3] };
 
-test("levels have the numbers of the driver", async () => {
+test("consistency level codes match those of the driver", async () => {
   const { consistencies } = (await import("cassandra-driver")).types;
   const numbers = new Map(
     Object.entries(consistencies).map(([name, number]) => [
@@ -23,7 +23,7 @@ test("levels have the numbers of the driver", async () => {
   }
 });
 
-test("a level needs as many replicas as it asks", () => {
+test("levels TWO and THREE require that many replicas, and the other levels one", () => {
   const reached = (count: number) =>
     CASSANDRA_READ_LEVELS.filter((level) =>
       hasEnoughReplicas(level, { near: count, perCentre: [count] }),

@@ -1,5 +1,6 @@
-// Goal: a node of Cassandra or ScyllaDB promises what its makers say of its settings, and a node
-// that does not tell them promises nothing. local-cassandra.test.ts asks real nodes, and kills one.
+// Goal: the durability reported for a Cassandra or ScyllaDB node matches the vendor's documentation
+// of its settings, and is the weakest level if the node does not expose them.
+// local-cassandra.test.ts queries real nodes, and kills one.
 
 import { expect, test } from "vitest";
 import { describeCommitLog } from "../../../../bench/stores/served/cassandra-log.ts";
@@ -10,7 +11,7 @@ test.each([
   ["Cassandra", "group", "QUORUM", "group"],
   ["Cassandra", "periodic", "QUORUM", "memory"],
   ["Cassandra", undefined, "QUORUM", "memory"],
-  // A transaction is written to the log as any other record.
+  // A transaction is written to the commit log like any other write.
   ["Cassandra", "periodic", "LWT", "memory"],
   ["Cassandra", "batch", "ANY", "memory"],
   ["ScyllaDB", "batch", "QUORUM", "group"],
@@ -18,17 +19,20 @@ test.each([
   ["ScyllaDB", "periodic", "LWT", "group"],
   ["ScyllaDB", undefined, "LWT", "group"],
   ["ScyllaDB", "batch", "ANY", "memory"],
-])("%s with commitlog_sync %s and writes at %s promises %s", (name, sync, write, durability) => {
-  expect(describeCommitLog({ isScylla: name === "ScyllaDB", sync, write })).toMatchObject({
-    durability,
-  });
-});
+])(
+  "%s with commitlog_sync %s and writes at %s has durability %s",
+  (name, sync, write, durability) => {
+    expect(describeCommitLog({ isScylla: name === "ScyllaDB", sync, write })).toMatchObject({
+      durability,
+    });
+  },
+);
 
-test("the weakest of several nodes counts, and all are named", () => {
+test("the weakest node determines the durability, and all settings are listed", () => {
   const logs = ["group", "periodic", "periodic"].map((sync) => {
     return describeCommitLog({ isScylla: false, sync, write: "QUORUM" });
   });
-  const log = "commitlog_sync group or commitlog_sync periodic; the weakest counts";
+  const log = "commitlog_sync group or commitlog_sync periodic; the weakest setting applies";
   expect(findWeakestLog(logs)).toEqual({ durability: "memory", log });
   const both = { durability: "memory", log: "commitlog_sync periodic" };
   expect(findWeakestLog(logs.slice(1))).toEqual(both);

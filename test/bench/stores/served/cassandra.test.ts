@@ -19,29 +19,29 @@ describe("without a node", () => {
     return cassandraKind.connect(new URL(address), { ...USE, ...use });
   };
 
-  test("a workload that scans is refused before anybody is asked", async () => {
+  test("a workload with scans is rejected before connecting", async () => {
     await expect(connect("cassandra://127.0.0.1:1", { scans: true })).rejects.toMatchObject({
       code: "STORE_UNSUPPORTED",
       message: expect.stringMatching(/^127\.0\.0\.1:1: Cassandra orders keys by their hash/),
     });
   });
 
-  test("nobody at the address is one line, without the password", async () => {
+  test("an unreachable address gives a one-line error without the password", async () => {
     const port = await freePort();
     await expect(connect(`cassandra://me:secret@127.0.0.1:${port}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
-      message: expect.stringMatching(/^127\.0\.0\.1:\d+: nothing answers there;/),
+      message: expect.stringMatching(/^127\.0\.0\.1:\d+: cannot connect;/),
     });
   });
 
-  test("a password that is no part of an address is not shown", async () => {
+  test("a password with an invalid % escape is not shown in the error", async () => {
     const refused = connect("cassandra://me:50%secret@127.0.0.1:1");
     await expect(refused).rejects.toMatchObject({ code: "STORE_ADDRESS" });
     await expect(refused).rejects.not.toMatchObject({ message: expect.stringMatching("secret") });
   });
 });
 
-describe.skipIf(!NODE)("at RINGBENCH_CASSANDRA", () => {
+describe.skipIf(!NODE)("with the node at RINGBENCH_CASSANDRA", () => {
   const connect = (use: Partial<StoreUse> = {}) => {
     return cassandraKind.connect(new URL(NODE!), { ...USE, ...use });
   };
@@ -61,7 +61,7 @@ describe.skipIf(!NODE)("at RINGBENCH_CASSANDRA", () => {
     },
   });
 
-  test("transactions make, replace and delete records, also many at once", async () => {
+  test("transactions create, replace and delete records, also concurrently", async () => {
     const store = await connect({ read: "SERIAL", write: "LWT" });
     await store.claim();
     const client = store.clients[0]!;
@@ -77,7 +77,7 @@ describe.skipIf(!NODE)("at RINGBENCH_CASSANDRA", () => {
     await store.close();
   });
 
-  test("it says what it is, and how much a write survives", async () => {
+  test("the store reports its version, commit log setting and consistency", async () => {
     const store = await connect();
     expect(store.version).toMatch(/^(Cassandra|ScyllaDB) \d+\.\d+/);
     expect(store.notes.join()).toMatch(/commitlog_sync (periodic|batch|group)/);
@@ -85,7 +85,7 @@ describe.skipIf(!NODE)("at RINGBENCH_CASSANDRA", () => {
     await store.close();
   });
 
-  test("a level that needs more replicas than there are is refused first", async () => {
+  test("a level that needs more replicas than exist is rejected on connect", async () => {
     const store = await connect();
     const { copies } = store;
     await store.close();

@@ -19,12 +19,12 @@ const USE: StoreUse = {
   scans: false,
 };
 
-describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
+describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)", () => {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-etcd-"));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
   afterAll(endServers);
 
-  /** Resolves to the port of a new store. */
+  /** Starts a new etcd server, and resolves to its port. */
   const start = async (scheme: "http" | "https", ...more: string[]): Promise<number> => {
     const [port, peerPort] = [await freePort(), await freePort()];
     const url = `${scheme}://127.0.0.1:${port}`;
@@ -52,7 +52,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     },
   });
 
-  test("the neighbours of a space stay when it is cleared", async () => {
+  test("clearing a key space leaves the adjacent key spaces intact", async () => {
     const stores = await Promise.all(["a", "a-b", "b"].map((space) => connect({ space })));
     for (const { clients } of stores) await clients[0]!.put(Buffer.from("k"), Buffer.from("v"));
     await stores[0]!.clear();
@@ -64,7 +64,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     }
   });
 
-  test("a serializable read promises less, and finds the same on one member", async () => {
+  test("serializable reads are eventually consistent, but fresh on one member", async () => {
     const store = await connect({ read: "serializable" });
     expect(store).toMatchObject({ copies: 1, durability: "group", promise: "eventual" });
     expect(store.keepsWrites).toBe(true);
@@ -75,7 +75,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await store.close();
   });
 
-  test("nobody at the address, and an unknown certificate, are one line each", async () => {
+  test("an unreachable address and an untrusted certificate give one-line errors", async () => {
     await expect(connect({}, `etcd://127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: No connection established; check .*$/),
@@ -87,7 +87,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     });
   });
 
-  test("a full store says so, and still reads", async () => {
+  test("a full store rejects writes with STORE_FULL, and still serves reads", async () => {
     const full = await start("http", "--quota-backend-bytes", "100000");
     const store = await connect({}, `etcd://127.0.0.1:${full}`);
     const [client] = store.clients;
@@ -99,7 +99,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await store.close();
   });
 
-  test("a value that is too large for the server ends the run, and says what to do", async () => {
+  test("a value that is too large for the server ends the run, with advice", async () => {
     const small = await start("http", "--max-request-bytes", "2000");
     for (const [at, bytes] of [
       [port, 1.5 * 2 ** 20],
@@ -110,7 +110,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
       const [client] = store.clients;
       await expect(client!.put(Buffer.from("k"), Buffer.alloc(bytes))).rejects.toMatchObject({
         code: "STORE_UNSUPPORTED",
-        message: expect.stringMatching(/; take smaller values, or raise --max-request-bytes/),
+        message: expect.stringMatching(/; use smaller values, or raise --max-request-bytes/),
       });
       expect(client!.isFatal("STORE_UNSUPPORTED")).toBe(true);
       await store.clear();
@@ -118,13 +118,13 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     }
   });
 
-  test("a password without a name is that of another store", async () => {
+  test("a password without a user name is ignored, as meant for another store", async () => {
     const store = await connect({}, `etcd://:secret@127.0.0.1:${port}`);
     expect(await store.owner()).toBe("nobody");
     await store.close();
   });
 
-  test("a login that has ended is made again, for all requests that are refused", async () => {
+  test("an expired token is renewed, and all rejected requests are retried", async () => {
     const guarded = await start("http");
     const endLogins = await demandPasswords(guarded);
     vi.stubEnv("RINGBENCH_STORE_PASSWORD", "p@ss");
@@ -142,7 +142,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await store.close();
   });
 
-  test("with passwords, only who has one comes in, and no message repeats it", async () => {
+  test("with authentication, a bad login is rejected without showing the password", async () => {
     const guarded = await start("http");
     await demandPasswords(guarded);
     const place = `127.0.0.1:${guarded}`;
@@ -165,13 +165,13 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
 });
 
 /**
- * Lets only root in, with the password "p@ss". Resolves to what ends the logins of root, as time
- * does: a new password, which is the same.
+ * Enables authentication for the user root, with the password "p@ss". Resolves to a function that
+ * invalidates root's tokens, as expiry would, by setting the same password again.
  */
 async function demandPasswords(port: number): Promise<() => Promise<void>> {
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
   const metadata = new Metadata();
-  // All these messages are short texts in the fields 1, 2 and so on.
+  // Each of these protobuf messages consists of short strings in fields 1, 2 and so on.
   const encode = (texts: readonly string[]) => {
     return Buffer.concat(
       texts.map((text, i) => Buffer.from([(i + 1) * 8 + 2, text.length, ...Buffer.from(text)])),

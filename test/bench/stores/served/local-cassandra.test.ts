@@ -32,31 +32,33 @@ const start = (
   return startLocalCassandra(path.join(parent, "data"), shape, WORLD);
 };
 
-describe("without programs", () => {
-  test("who has none learns how to get them, and nothing is made", async () => {
+describe("without a Cassandra installation", () => {
+  test("the error explains how to install it, and no files are created", async () => {
     vi.stubEnv("CASSANDRA_HOME", undefined);
     vi.stubEnv("XDG_CACHE_HOME", parent);
     await expect(start()).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: expect.stringMatching(/^Cassandra is not on this machine: .* --download fetches/),
+      message: expect.stringMatching(/^Cassandra is not installed: .* --download to fetch/),
     });
     vi.stubEnv("PATH", parent);
     await expect(start({ downloads: true })).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: "Cassandra was not downloaded: Maven (mvn) is not installed",
+      message: "cannot download Cassandra: Maven (mvn) is not installed",
     });
     fs.rmdirSync(path.join(parent, "ringbench"));
     vi.stubEnv("CASSANDRA_HOME", parent);
     await expect(start()).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: expect.stringMatching(/where no Cassandra is: name the folder that has its lib$/),
+      message: expect.stringMatching(
+        /^no Cassandra installation found .*: set it to the folder that contains .* lib folder$/,
+      ),
     });
     expect(fs.readdirSync(parent)).toEqual([]);
   });
 });
 
 describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
-  test("a node that is started for os keeps its last write when it is killed", async () => {
+  test("a node started with durability os keeps its last write when killed", async () => {
     const use = { space: "case", read: "ONE", write: "ONE", clients: 1, scans: false };
     const connect = async (servers: LocalServers): Promise<ServedStore> => {
       const store = await cassandraKind.connect(new URL(servers.address), use);
@@ -78,7 +80,7 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     expect(await connect(others)).toMatchObject({ durability: "memory" });
   });
 
-  test("a node that was away reads old values at ONE, and none at QUORUM", async () => {
+  test("a node that missed a write returns a stale value at ONE, not at QUORUM", async () => {
     const servers = await start();
     closing.push(() => servers.close());
     const connect = async (read: string): Promise<ServedStore> => {
@@ -95,10 +97,10 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     expect(before).toMatchObject({ copies: 3, durability: "group" });
     await before.claim();
     await put(before, 1);
-    // A read from all repairs those that do not have it yet.
+    // A read at ALL repairs the replicas that do not have the write yet.
     expect(await get(before)).toBe(1);
     await servers.kill("cassandra-1");
-    // The clients know the others too. What was on its way to the first may be lost.
+    // The clients fail over to the other nodes. Requests in flight to the first node may be lost.
     await vi.waitFor(() => put(before, 2), { timeout: 600_000 });
     await servers.kill("cassandra-2");
     await servers.kill("cassandra-3");

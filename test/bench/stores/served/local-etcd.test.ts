@@ -41,19 +41,19 @@ async function connect(address: string, read: string): Promise<ServedStore> {
   return store;
 }
 
-/** Other tests may have the ports for a while. */
+/** Retries, because other tests may hold the ports for a while. */
 async function startOnceFree(): Promise<LocalServers> {
   for (;;) {
     try {
       return await start({});
     } catch (error) {
-      if (!/some are taken/.test(String(error))) throw error;
+      if (!/some are in use/.test(String(error))) throw error;
       await pause();
     }
   }
 }
 
-/** By the JSON that every member takes. The first one of the address is asked. */
+/** Calls the JSON API, which every member serves, on the first member in the address. */
 async function ask(address: string, call: string, request: object) {
   const url = `${address.replace("etcd:", "http:").split(",")[0]}/v3/kv/${call}`;
   const answer = await fetch(url, { method: "POST", body: JSON.stringify(request) });
@@ -69,8 +69,8 @@ const get = async (address: string, serializable = false) => {
   return kvs.map(({ value }) => atob(value)).join();
 };
 
-describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
-  test("two of three members serve on, and one alone cannot lead", async () => {
+describe.skipIf(!hasProgram(process.env, ["etcd"]))("local etcd servers (needs etcd)", () => {
+  test("two of three members keep serving, but a single member cannot lead", async () => {
     const servers = await start({});
     expect(servers.names).toEqual(["etcd-1", "etcd-2", "etcd-3"]);
     const first = servers.address;
@@ -88,7 +88,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     expect(fs.readdirSync(parent)).toEqual([]);
   });
 
-  test("a member that is cut off stays behind, and catches up", async () => {
+  test("a partitioned member falls behind, and catches up when reconnected", async () => {
     const servers = await start({ canCut: true });
     const first = servers.address;
     await put(first, "before");
@@ -100,7 +100,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     expect(await get(first, true)).toBe("after");
   });
 
-  test("clients of a member that is cut off read old values only at serializable", async () => {
+  test("a partitioned member returns stale values only to serializable reads", async () => {
     const servers = await start({ canCut: true });
     const old = await connect(servers.address, "serializable");
     const exact = await connect(servers.address, "linearizable");
@@ -113,25 +113,25 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("needs etcd", () => {
     await servers.cut("etcd-3");
     await write(2);
     expect([await read(old, 0), await read(old, 1), await read(old, 2)]).toEqual([2, 2, 1]);
-    // etcd gives up after seven seconds, which may pass on a busy machine.
+    // etcd times out after seven seconds, which a busy machine may exceed.
     const late = read(exact, 2).catch(({ code }) => code);
     await servers.heal("etcd-3");
     expect([2, "STORE_TIMEOUT"]).toContain(await late);
   });
 
-  test("clients of a member that has died ask another one", async () => {
+  test("clients of a killed member fail over to another member", async () => {
     const servers = await start({});
     const store = await connect(servers.address, "linearizable");
     await store.clients[0]!.put(Buffer.from("k"), Buffer.from("v"));
     await servers.kill("etcd-1");
-    // What was under way is lost, and the others need a moment to elect.
+    // Requests in flight are lost, and the remaining members need a moment to elect a leader.
     const found = await vi.waitFor(() => store.clients[0]!.get(Buffer.from("k")), {
       timeout: 600_000,
     });
     expect(found.values).toEqual([Buffer.from("v")]);
   });
 
-  test("data that is kept is served again, at the same ports", async () => {
+  test("kept data is served again after a restart, on the same ports", async () => {
     const first = await start({ keeps: true, canCut: true });
     await put(first.address, "kept");
     await first.close();

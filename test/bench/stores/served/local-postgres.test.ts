@@ -19,7 +19,7 @@ const closing: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-postgres-"));
-  // As root, the servers run as somebody else.
+  // When the tests run as root, the servers run as another user.
   fs.chmodSync(parent, 0o711);
 });
 
@@ -51,122 +51,131 @@ const get = async ({ clients }: ServedStore, client = 0) => {
   return (await clients[client]!.get(KEY)).values[0]?.[0];
 };
 
-describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
-  test("a commit at remote_apply has a replica, and nothing is left after the end", async () => {
-    const servers = await start(2);
-    expect(servers.names).toEqual(["postgres-1", "postgres-2", "postgres-3"]);
-    const store = await connect(servers.address, "remote_apply");
-    expect(store).toMatchObject({ copies: 3, durability: "group" });
-    await store.claim();
-    await put(store, 7);
-    expect(await get(store)).toBe(7);
-    await servers.close();
-    expect(fs.readdirSync(parent)).toEqual([]);
-  });
-
-  test("the others follow a new primary; one that was cut off loses what it took", async () => {
-    const servers = await start(1, { canCut: true });
-    const before = await connect(servers.address, "local");
-    await before.claim();
-    await put(before, 1);
-    await servers.recover();
-    await servers.cut("postgres-2");
-    await put(before, 2);
-    await servers.promote("postgres-2");
-    const after = await connect(servers.address, "local");
-    expect(await get(after)).toBe(1);
-    await put(after, 3);
-    await servers.recover();
-    expect(await connect(servers.address)).toMatchObject({ copies: 2 });
-    await servers.promote("postgres-1");
-    expect(await get(await connect(servers.address))).toBe(3);
-    await servers.pause("postgres-2");
-    await expect(servers.promote("postgres-2")).rejects.toMatchObject({
-      code: "STORE_UNREACHABLE",
+describe.skipIf(postgresFolder() === undefined)(
+  "local PostgreSQL servers (needs PostgreSQL)",
+  () => {
+    test("servers with replicas support remote_apply, and leave no files on close", async () => {
+      const servers = await start(2);
+      expect(servers.names).toEqual(["postgres-1", "postgres-2", "postgres-3"]);
+      const store = await connect(servers.address, "remote_apply");
+      expect(store).toMatchObject({ copies: 3, durability: "group" });
+      await store.claim();
+      await put(store, 7);
+      expect(await get(store)).toBe(7);
+      await servers.close();
+      expect(fs.readdirSync(parent)).toEqual([]);
     });
-  });
 
-  test("reads are spread over the replicas, of which one that is cut off is behind", async () => {
-    const servers = await start(2, { canCut: true });
-    const store = await connect(servers.address, "local", "replica");
-    const exact = await connect(servers.address, "local");
-    expect([store.promise, exact.promise]).toEqual(["eventual", "fresh until failover"]);
-    await store.claim();
-    await put(store, 1);
-    await servers.recover();
-    await servers.cut("postgres-3");
-    await put(store, 2);
-    // The other one gets it, some time.
-    await vi.waitFor(async () => expect(await get(store)).toBe(2), { timeout: 600_000 });
-    expect([await get(store, 1), await get(exact), await get(exact, 1)]).toEqual([1, 2, 2]);
-  });
-
-  test("a commit at remote_apply is on a single replica, and on one of two", async () => {
-    const one = await start(1);
-    const store = await connect(one.address, "remote_apply", "replica");
-    expect(store.promise).toBe("fresh until failover");
-    await store.claim();
-    for (let value = 0; value < 100; value++) {
-      await put(store, value);
-      expect(await get(store)).toBe(value);
-    }
-    await one.close();
-    const two = await start(2);
-    expect((await connect(two.address, "remote_apply", "replica")).promise).toBe("eventual");
-  });
-
-  test("clients find a replica that takes over, and read from it while it is alone", async () => {
-    const servers = await start(1);
-    const store = await connect(servers.address, "local", "replica");
-    await store.claim();
-    await put(store, 1);
-    await servers.recover();
-    await servers.kill("postgres-1");
-    // The first may be the one that learns of it.
-    const refused = () =>
-      expect(put(store, 2)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-    await vi.waitFor(refused, { timeout: 600_000 });
-    expect(await get(store)).toBe(1);
-    await servers.promote("postgres-2");
-    await vi.waitFor(() => put(store, 3), { timeout: 600_000 });
-    expect(await get(store)).toBe(3);
-  });
-
-  test("a server that was killed comes back with its data, and so does data kept", async () => {
-    const first = await start(0, { keeps: true });
-    const store = await connect(first.address);
-    await store.claim();
-    await put(store, 7);
-    await first.kill("postgres-1");
-    await expect(connect(first.address)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-    await first.restart("postgres-1");
-    expect(await get(await connect(first.address))).toBe(7);
-    await first.close();
-    const second = await start(0);
-    expect(await get(await connect(second.address))).toBe(7);
-  });
-
-  test("a paused server answers once it goes on, also at open connections", async () => {
-    const servers = await start(0);
-    const store = await connect(servers.address);
-    await store.claim();
-    await servers.pause("postgres-1");
-    const events: string[] = [];
-    const read = get(store).then(() => events.push("answer"));
-    // One that is not paused answers long before these connections are open.
-    for (let i = 0; i < 50; i++) await answers(Number(new URL(servers.address).port));
-    events.push("goes on");
-    await servers.resume("postgres-1");
-    await read;
-    expect(events).toEqual(["goes on", "answer"]);
-  });
-
-  test.runIf(IS_ROOT)("a folder that its user cannot reach is refused (needs root)", async () => {
-    fs.chmodSync(parent, 0o700);
-    await expect(start(0)).rejects.toMatchObject({
-      code: "STORE_PROGRAM",
-      message: expect.stringMatching(/the user postgres cannot go through .*: take a folder/),
+    test("a promoted replica is followed by the rest, and writes it missed are lost", async () => {
+      const servers = await start(1, { canCut: true });
+      const before = await connect(servers.address, "local");
+      await before.claim();
+      await put(before, 1);
+      await servers.recover();
+      await servers.cut("postgres-2");
+      await put(before, 2);
+      await servers.promote("postgres-2");
+      const after = await connect(servers.address, "local");
+      expect(await get(after)).toBe(1);
+      await put(after, 3);
+      await servers.recover();
+      expect(await connect(servers.address)).toMatchObject({ copies: 2 });
+      await servers.promote("postgres-1");
+      expect(await get(await connect(servers.address))).toBe(3);
+      await servers.pause("postgres-2");
+      await expect(servers.promote("postgres-2")).rejects.toMatchObject({
+        code: "STORE_UNREACHABLE",
+      });
     });
-    expect(fs.readdirSync(parent)).toEqual([]);
-  });
-});
+
+    test("reads are spread over the replicas, and a partitioned replica is stale", async () => {
+      const servers = await start(2, { canCut: true });
+      const store = await connect(servers.address, "local", "replica");
+      const exact = await connect(servers.address, "local");
+      expect([store.promise, exact.promise]).toEqual(["eventual", "fresh until failover"]);
+      await store.claim();
+      await put(store, 1);
+      await servers.recover();
+      await servers.cut("postgres-3");
+      await put(store, 2);
+      // The connected replica receives the write eventually.
+      await vi.waitFor(async () => expect(await get(store)).toBe(2), { timeout: 600_000 });
+      expect([await get(store, 1), await get(exact), await get(exact, 1)]).toEqual([1, 2, 2]);
+    });
+
+    test("remote_apply guarantees fresh reads with one replica, but not with two", async () => {
+      const one = await start(1);
+      const store = await connect(one.address, "remote_apply", "replica");
+      expect(store.promise).toBe("fresh until failover");
+      await store.claim();
+      for (let value = 0; value < 100; value++) {
+        await put(store, value);
+        expect(await get(store)).toBe(value);
+      }
+      await one.close();
+      const two = await start(2);
+      expect((await connect(two.address, "remote_apply", "replica")).promise).toBe("eventual");
+    });
+
+    test("clients fail over to a promoted replica, and also read from it", async () => {
+      const servers = await start(1);
+      const store = await connect(servers.address, "local", "replica");
+      await store.claim();
+      await put(store, 1);
+      await servers.recover();
+      await servers.kill("postgres-1");
+      // The first write may fail differently, because it is the one that detects the lost
+      // connection.
+      const refused = () =>
+        expect(put(store, 2)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
+      await vi.waitFor(refused, { timeout: 600_000 });
+      expect(await get(store)).toBe(1);
+      await servers.promote("postgres-2");
+      await vi.waitFor(() => put(store, 3), { timeout: 600_000 });
+      expect(await get(store)).toBe(3);
+    });
+
+    test("data survives a kill, and also a close if the servers keep their data", async () => {
+      const first = await start(0, { keeps: true });
+      const store = await connect(first.address);
+      await store.claim();
+      await put(store, 7);
+      await first.kill("postgres-1");
+      await expect(connect(first.address)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
+      await first.restart("postgres-1");
+      expect(await get(await connect(first.address))).toBe(7);
+      await first.close();
+      const second = await start(0);
+      expect(await get(await connect(second.address))).toBe(7);
+    });
+
+    test("a paused server responds only after it resumes, even on open connections", async () => {
+      const servers = await start(0);
+      const store = await connect(servers.address);
+      await store.claim();
+      await servers.pause("postgres-1");
+      const events: string[] = [];
+      const read = get(store).then(() => events.push("response"));
+      // A running server would respond long before these connections have been opened.
+      for (let i = 0; i < 50; i++) await answers(Number(new URL(servers.address).port));
+      events.push("resume");
+      await servers.resume("postgres-1");
+      await read;
+      expect(events).toEqual(["resume", "response"]);
+    });
+
+    test.runIf(IS_ROOT)(
+      "a directory that postgres cannot access is rejected (needs root)",
+      async () => {
+        fs.chmodSync(parent, 0o700);
+        await expect(start(0)).rejects.toMatchObject({
+          code: "STORE_PROGRAM",
+          message: expect.stringMatching(
+            /the user postgres cannot traverse .*; use a different directory/,
+          ),
+        });
+        expect(fs.readdirSync(parent)).toEqual([]);
+      },
+    );
+  },
+);

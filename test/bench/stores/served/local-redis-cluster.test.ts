@@ -15,7 +15,7 @@ import { hasProgram } from "../../../skips/skips.ts";
 import { watchListener } from "../../../support/free-port.ts";
 
 const WORLD = { clock: systemClock, timer: systemTimer };
-/** Enough for each primary to have some. */
+/** Enough keys for every primary to own some. */
 const KEYS = Array.from({ length: 50 }, (_, i) => Buffer.from(`user${i}`));
 const WHENEVER = { timeout: 600_000, interval: 20 };
 
@@ -50,108 +50,117 @@ async function connect(address: string, wishes: Partial<StoreUse> = {}): Promise
   return store;
 }
 
-/** Writes to all keys, and tries those again that fail until none does. */
+/** Writes every key, retrying each write until it succeeds. */
 async function putAll({ clients }: ServedStore, value: number): Promise<void> {
   for (const key of KEYS) {
     await vi.waitFor(() => clients[0]!.put(key, new Uint8Array([value])), WHENEVER);
   }
 }
 
-/** The values that are found, each once. */
+/** Returns the distinct values of all keys. */
 async function getAll({ clients }: ServedStore): Promise<(number | undefined)[]> {
   const found = await Promise.all(KEYS.map((key) => clients[0]!.getFromAll(key)));
   return [...new Set(found.map(({ values }) => values[0]?.[0]))];
 }
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  test("a replica takes over from a primary that was killed, and no client is told", async () => {
-    const servers = await start({ replicas: 1 });
-    expect(servers.names).toEqual([1, 2, 3, 4, 5, 6].map((i) => `redis-${i}`));
-    const first = servers.address;
-    const store = await connect(first, { write: "WAIT 1" });
-    await putAll(store, 1);
-    await servers.kill("redis-1");
-    expect(servers.address).not.toBe(first);
-    // All keys are there, also those of the one that is gone.
-    await vi.waitFor(async () => expect(await getAll(store)).toEqual([1]), WHENEVER);
-    const { gone } = await watchListener(Number(new URL(servers.address).port));
-    await servers.recover();
-    await putAll(store, 2);
-    expect(await getAll(await connect(servers.address, { read: "replica" }))).toEqual([2]);
-    await servers.close();
-    await gone;
-    expect(fs.readdirSync(parent)).toEqual([]);
-  });
-
-  test("a replica is promoted while its primary is paused, which then follows it", async () => {
-    const servers = await start({ replicas: 1 });
-    await putAll(await connect(servers.address, { write: "WAIT 1" }), 1);
-    await servers.pause("redis-2");
-    await servers.promote("redis-5");
-    await expect(servers.promote("redis-2")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-    await servers.recover();
-    const store = await connect(servers.address, { write: "WAIT 1" });
-    expect(store.copies).toBe(2);
-    expect(await getAll(store)).toEqual([1]);
-    // One that is a primary already stays it.
-    await servers.promote("redis-5");
-    await putAll(store, 2);
-    expect(await getAll(store)).toEqual([2]);
-  });
-
-  test.skipIf(findNamespaceProblem() !== undefined)(
-    "with network namespaces: what a primary acknowledges while it is cut off is lost",
-    async () => {
-      const servers = await start({ replicas: 1, canCut: true });
-      const store = await connect(servers.address, { write: "WAIT 1" });
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "a local Redis Cluster (needs redis-server)",
+  () => {
+    test("a replica replaces a killed primary, transparently to clients", async () => {
+      const servers = await start({ replicas: 1 });
+      expect(servers.names).toEqual([1, 2, 3, 4, 5, 6].map((i) => `redis-${i}`));
+      const first = servers.address;
+      const store = await connect(first, { write: "WAIT 1" });
       await putAll(store, 1);
-      const askAt = (address: string) => {
-        const { hostname, port } = new URL(address);
-        return (command: string) => sendRedisCommand(Number(port), command, hostname);
-      };
-      const ask = askAt(servers.address);
-      // On a busy machine it would else notice before it is asked.
-      expect(await ask("CONFIG SET cluster-node-timeout 3600000")).toMatch(/^\+OK/);
-      await servers.cut("redis-1");
-      expect(await ask("SET late 1\r\nWAIT 1 10")).toMatch(/^\+OK\r\n:0/);
-      expect(await ask("CONFIG SET cluster-node-timeout 1000")).toMatch(/^\+OK/);
-      await vi.waitFor(async () => {
-        expect(await ask("CLUSTER INFO")).toMatch(/^cluster_state:fail/m);
-      }, WHENEVER);
-      const askOther = askAt(servers.address);
-      await vi.waitFor(async () => {
-        expect(await askOther("CLUSTER NODES")).toMatch(/^\S+ [\d.]+\.4:\S+ master/m);
-      }, WHENEVER);
+      await servers.kill("redis-1");
+      expect(servers.address).not.toBe(first);
+      // All keys are readable, including those of the killed primary.
+      await vi.waitFor(async () => expect(await getAll(store)).toEqual([1]), WHENEVER);
+      const { gone } = await watchListener(Number(new URL(servers.address).port));
       await servers.recover();
-      await vi.waitFor(async () => expect(await ask("ROLE")).toMatch(/slave/), WHENEVER);
-      expect(await ask("READONLY\r\nGET late")).toMatch(/^\+OK\r\n\$-1/);
-      expect(await getAll(store)).toEqual([1]);
+      await putAll(store, 2);
+      expect(await getAll(await connect(servers.address, { read: "replica" }))).toEqual([2]);
       await servers.close();
-      expect(Object.keys(os.networkInterfaces()).join()).not.toMatch(/ringbench/);
-    },
-  );
-
-  test("data that is kept is served again, at the same ports", async () => {
-    const first = await start({ replicas: 0, keeps: true });
-    await putAll(await connect(first.address), 7);
-    await first.restart("redis-3");
-    await first.close();
-    const second = await start({ replicas: 0 });
-    expect(second.address).toBe(first.address);
-    expect(await getAll(await connect(second.address))).toEqual([7]);
-    await second.close();
-    // A primary with two replicas has the same names.
-    await expect(startLocalRedis(dir, { replicas: 2 }, WORLD)).rejects.toMatchObject({
-      code: "STORE_FOREIGN",
-      message: expect.stringMatching(/redis-3, a cluster of 3 primaries: start the same, or/),
+      await gone;
+      expect(fs.readdirSync(parent)).toEqual([]);
     });
-  });
-});
+
+    test("a replica is promoted while its primary is paused, which then follows it", async () => {
+      const servers = await start({ replicas: 1 });
+      await putAll(await connect(servers.address, { write: "WAIT 1" }), 1);
+      await servers.pause("redis-2");
+      await servers.promote("redis-5");
+      await expect(servers.promote("redis-2")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
+      await servers.recover();
+      const store = await connect(servers.address, { write: "WAIT 1" });
+      expect(store.copies).toBe(2);
+      expect(await getAll(store)).toEqual([1]);
+      // Promoting a server that is already a primary changes nothing.
+      await servers.promote("redis-5");
+      await putAll(store, 2);
+      expect(await getAll(store)).toEqual([2]);
+    });
+
+    test.skipIf(findNamespaceProblem() !== undefined)(
+      "with network namespaces: writes that a partitioned primary acknowledges are lost",
+      async () => {
+        const servers = await start({ replicas: 1, canCut: true });
+        const store = await connect(servers.address, { write: "WAIT 1" });
+        await putAll(store, 1);
+        const askAt = (address: string) => {
+          const { hostname, port } = new URL(address);
+          return (command: string) => sendRedisCommand(Number(port), command, hostname);
+        };
+        const ask = askAt(servers.address);
+        // Otherwise, on a busy machine, the primary could detect the partition before it receives
+        // the write.
+        expect(await ask("CONFIG SET cluster-node-timeout 3600000")).toMatch(/^\+OK/);
+        await servers.cut("redis-1");
+        expect(await ask("SET late 1\r\nWAIT 1 10")).toMatch(/^\+OK\r\n:0/);
+        expect(await ask("CONFIG SET cluster-node-timeout 1000")).toMatch(/^\+OK/);
+        await vi.waitFor(async () => {
+          expect(await ask("CLUSTER INFO")).toMatch(/^cluster_state:fail/m);
+        }, WHENEVER);
+        const askOther = askAt(servers.address);
+        await vi.waitFor(async () => {
+          expect(await askOther("CLUSTER NODES")).toMatch(/^\S+ [\d.]+\.4:\S+ master/m);
+        }, WHENEVER);
+        await servers.recover();
+        await vi.waitFor(async () => expect(await ask("ROLE")).toMatch(/slave/), WHENEVER);
+        expect(await ask("READONLY\r\nGET late")).toMatch(/^\+OK\r\n\$-1/);
+        expect(await getAll(store)).toEqual([1]);
+        await servers.close();
+        expect(Object.keys(os.networkInterfaces()).join()).not.toMatch(/ringbench/);
+      },
+    );
+
+    test("kept data is served again after a restart, on the same ports", async () => {
+      const first = await start({ replicas: 0, keeps: true });
+      await putAll(await connect(first.address), 7);
+      await first.restart("redis-3");
+      await first.close();
+      const second = await start({ replicas: 0 });
+      expect(second.address).toBe(first.address);
+      expect(await getAll(await connect(second.address))).toEqual([7]);
+      await second.close();
+      // A primary with two replicas would use the same server names.
+      await expect(startLocalRedis(dir, { replicas: 2 }, WORLD)).rejects.toMatchObject({
+        code: "STORE_FOREIGN",
+        message: expect.stringMatching(
+          /redis-3, a cluster of 3 primaries\); start the same servers, or/,
+        ),
+      });
+    });
+  },
+);
 
 test.each([
-  [{ nodes: 2, replicas: 1 }, /^2 nodes of redis cannot agree .*: give 1, or at least 3$/],
-  [{ nodes: 4, replicas: 2 }, /^12 servers are too many: .* up to 10 here$/],
-])("%j is refused with the reason", async (shape, reason) => {
+  [
+    { nodes: 2, replicas: 1 },
+    /^2 redis nodes cannot form a majority .*; use 1 node, or at least 3$/,
+  ],
+  [{ nodes: 4, replicas: 2 }, /^a local redis cluster supports at most 10 servers, got 12$/],
+])("a cluster of %j is rejected, with the reason", async (shape, reason) => {
   const started = LOCAL_KINDS.redis.start(dir, { ...shape, durability: "os" }, WORLD);
   await expect(started).rejects.toMatchObject({
     code: "STORE_UNSUPPORTED",

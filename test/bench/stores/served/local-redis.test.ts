@@ -50,78 +50,80 @@ const put = ({ clients }: ServedStore, value: number) => {
 };
 const get = async ({ clients }: ServedStore) => (await clients[0]!.get(KEY)).values[0]?.[0];
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  test("replicas have what was written, and nothing is left after the end", async () => {
-    const servers = await start({ replicas: 2, durability: "group" });
-    expect(servers.names).toEqual(["redis-1", "redis-2", "redis-3"]);
-    const store = await connect(servers.address, { read: "replica", write: "WAIT 2" });
-    expect(store).toMatchObject({ copies: 3, durability: "group" });
-    await put(store, 7);
-    expect(await get(store)).toBe(7);
-    const { gone } = await watchListener(portOf(servers));
-    await servers.close();
-    await gone;
-    expect(fs.readdirSync(parent)).toEqual([]);
-  });
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "local Redis servers (needs redis-server)",
+  () => {
+    test("replicas receive writes, and closing leaves no servers or files", async () => {
+      const servers = await start({ replicas: 2, durability: "group" });
+      expect(servers.names).toEqual(["redis-1", "redis-2", "redis-3"]);
+      const store = await connect(servers.address, { read: "replica", write: "WAIT 2" });
+      expect(store).toMatchObject({ copies: 3, durability: "group" });
+      await put(store, 7);
+      expect(await get(store)).toBe(7);
+      const { gone } = await watchListener(portOf(servers));
+      await servers.close();
+      await gone;
+      expect(fs.readdirSync(parent)).toEqual([]);
+    });
 
-  test("a server that was killed comes back with its data", async () => {
-    const servers = await start({ replicas: 1 });
-    await put(await connect(servers.address), 7);
-    await servers.kill("redis-1");
-    await expect(connect(servers.address)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-    await servers.restart("redis-1");
-    expect(await get(await connect(servers.address))).toBe(7);
-    await servers.restart("redis-1");
-    await servers.recover();
-    expect(await get(await connect(servers.address, { read: "replica" }))).toBe(7);
-  });
+    test("a killed server restarts with its data", async () => {
+      const servers = await start({ replicas: 1 });
+      await put(await connect(servers.address), 7);
+      await servers.kill("redis-1");
+      await expect(connect(servers.address)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
+      await servers.restart("redis-1");
+      expect(await get(await connect(servers.address))).toBe(7);
+      await servers.restart("redis-1");
+      await servers.recover();
+      expect(await get(await connect(servers.address, { read: "replica" }))).toBe(7);
+    });
 
-  test("a paused server answers once it goes on", async () => {
-    const servers = await start({ replicas: 0 });
-    const store = await connect(servers.address);
-    await servers.pause("redis-1");
-    const events: string[] = [];
-    const read = get(store).then(() => events.push("answer"));
-    // One that is not paused answers long before these connections are open.
-    for (let i = 0; i < 50; i++) await answers(portOf(servers));
-    events.push("goes on");
-    await servers.resume("redis-1");
-    await read;
-    expect(events).toEqual(["goes on", "answer"]);
-  });
+    test("a paused server responds only after it resumes", async () => {
+      const servers = await start({ replicas: 0 });
+      const store = await connect(servers.address);
+      await servers.pause("redis-1");
+      const events: string[] = [];
+      const read = get(store).then(() => events.push("response"));
+      // A running server would respond long before these connections have been opened.
+      for (let i = 0; i < 50; i++) await answers(portOf(servers));
+      events.push("resume");
+      await servers.resume("redis-1");
+      await read;
+      expect(events).toEqual(["resume", "response"]);
+    });
 
-  test("a replica that is cut off stays behind, and catches up", async () => {
-    const servers = await start({ replicas: 1, canCut: true });
-    const store = await connect(servers.address, { read: "replica" });
-    await put(store, 1);
-    await servers.recover();
-    await servers.cut("redis-2");
-    await put(store, 2);
-    expect(await get(store)).toBe(1);
-    await servers.heal("redis-2");
-    await servers.recover();
-    expect(await get(store)).toBe(2);
-  });
+    test("a partitioned replica falls behind, and catches up when reconnected", async () => {
+      const servers = await start({ replicas: 1, canCut: true });
+      const store = await connect(servers.address, { read: "replica" });
+      await put(store, 1);
+      await servers.recover();
+      await servers.cut("redis-2");
+      await put(store, 2);
+      expect(await get(store)).toBe(1);
+      await servers.heal("redis-2");
+      await servers.recover();
+      expect(await get(store)).toBe(2);
+    });
 
-  test("the others follow a new primary; one that was cut off loses what it took", async () => {
-    const servers = await start({ replicas: 2, canCut: true });
-    const before = await connect(servers.address);
-    await servers.cut("redis-1");
-    await servers.promote("redis-2");
-    await put(before, 1);
-    const after = await connect(servers.address);
-    expect(await get(after)).toBeUndefined();
-    await put(after, 2);
-    await servers.kill("redis-3");
-    await servers.recover();
-    expect(await get(before)).toBe(2);
-    expect(await connect(servers.address, { read: "replica" })).toMatchObject({ copies: 3 });
-    await servers.kill("redis-1");
-    await expect(servers.promote("redis-1")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-  });
+    test("after a promotion, writes to the partitioned old primary are lost", async () => {
+      const servers = await start({ replicas: 2, canCut: true });
+      const before = await connect(servers.address);
+      await servers.cut("redis-1");
+      await servers.promote("redis-2");
+      await put(before, 1);
+      const after = await connect(servers.address);
+      expect(await get(after)).toBeUndefined();
+      await put(after, 2);
+      await servers.kill("redis-3");
+      await servers.recover();
+      expect(await get(before)).toBe(2);
+      expect(await connect(servers.address, { read: "replica" })).toMatchObject({ copies: 3 });
+      await servers.kill("redis-1");
+      await expect(servers.promote("redis-1")).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
+    });
 
-  test("no server outlives a process that was killed, not even a paused one", async () => {
-    const script = `
+    test("no server, not even a paused one, outlives its killed parent process", async () => {
+      const script = `
       import { startLocalRedis } from "${SOURCES}bench/stores/served/local-redis.ts";
       import { systemTimer as timer } from "${SOURCES}bench/measure/timer.ts";
       import { systemClock as clock } from "${SOURCES}engines/storage/machine.ts";
@@ -131,49 +133,52 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server"
       ports.push(new URL(servers.address).port);
       await servers.pause("redis-1");
       console.log(JSON.stringify(ports));`;
-    const words = ["--input-type=module", "--eval", script, dir];
-    const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
-    const line = await new Promise((resolve) => child.stdout.once("data", resolve));
-    const ports: string[] = JSON.parse(String(line));
-    const servers = await Promise.all(ports.map((port) => watchListener(Number(port))));
-    const ended = once(child, "exit");
-    child.kill("SIGKILL");
-    await ended;
-    for (const { gone } of servers) await gone;
-    // Nothing holds its folder either.
-    await start({ replicas: 1 });
-  });
-
-  test("data that is kept is served again, and stays", async () => {
-    const first = await start({ replicas: 0, keeps: true });
-    await put(await connect(first.address), 7);
-    await first.close();
-    const second = await start({ replicas: 0 });
-    expect(await get(await connect(second.address))).toBe(7);
-    await expect(start({ replicas: 0 })).rejects.toMatchObject({ code: "ENGINE_LOCKED" });
-    await second.close();
-    expect(fs.readdirSync(dir)).toContain("redis-1");
-    await expect(start({ replicas: 1 })).rejects.toMatchObject({
-      code: "STORE_FOREIGN",
-      message: expect.stringMatching(/holds the data of redis-1: start the same, or/),
+      const words = ["--input-type=module", "--eval", script, dir];
+      const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
+      const line = await new Promise((resolve) => child.stdout.once("data", resolve));
+      const ports: string[] = JSON.parse(String(line));
+      const servers = await Promise.all(ports.map((port) => watchListener(Number(port))));
+      const ended = once(child, "exit");
+      child.kill("SIGKILL");
+      await ended;
+      for (const { gone } of servers) await gone;
+      // The directory is no longer locked either.
+      await start({ replicas: 1 });
     });
-  });
 
-  test("a folder with other files is refused, and stays as it is", async () => {
-    fs.writeFileSync(path.join(parent, "letter"), "dear");
-    dir = parent;
-    await expect(start({ replicas: 0 })).rejects.toMatchObject({ code: "STORE_FOREIGN" });
-    expect(fs.readdirSync(parent)).toEqual(["letter"]);
-  });
-});
+    test("kept data is served again after a restart, and is not deleted", async () => {
+      const first = await start({ replicas: 0, keeps: true });
+      await put(await connect(first.address), 7);
+      await first.close();
+      const second = await start({ replicas: 0 });
+      expect(await get(await connect(second.address))).toBe(7);
+      await expect(start({ replicas: 0 })).rejects.toMatchObject({ code: "ENGINE_LOCKED" });
+      await second.close();
+      expect(fs.readdirSync(dir)).toContain("redis-1");
+      await expect(start({ replicas: 1 })).rejects.toMatchObject({
+        code: "STORE_FOREIGN",
+        message: expect.stringMatching(
+          /contains the data of other servers \(redis-1\); start the same servers, or/,
+        ),
+      });
+    });
 
-test("a program that is not there is one line", async () => {
+    test("a directory with foreign files is rejected and left unchanged", async () => {
+      fs.writeFileSync(path.join(parent, "letter"), "dear");
+      dir = parent;
+      await expect(start({ replicas: 0 })).rejects.toMatchObject({ code: "STORE_FOREIGN" });
+      expect(fs.readdirSync(parent)).toEqual(["letter"]);
+    });
+  },
+);
+
+test("a missing redis-server program gives a one-line error", async () => {
   const { PATH } = process.env;
   process.env.PATH = parent;
   try {
     await expect(start({ replicas: 0 })).rejects.toMatchObject({
       code: "STORE_PROGRAM",
-      message: expect.stringMatching(/^redis-1 ended before it served: .*redis-server: not found$/),
+      message: expect.stringMatching(/^redis-1 exited during startup: .*redis-server: not found$/),
     });
   } finally {
     process.env.PATH = PATH;

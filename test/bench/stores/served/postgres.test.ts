@@ -18,14 +18,14 @@ const USE: StoreUse = { space: "case", read: "primary", write: "on", clients: 1,
 const KEY = Buffer.from("k");
 const RELOAD = "SELECT pg_reload_conf()";
 const PASSWORD = "p@ss/word";
-/** The server refuses to run as root: then it is nobody, with the id that Linux has for him. */
+/** The server refuses to run as root, so in that case it runs as the Linux user `nobody`. */
 const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
-describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
+describe.skipIf(postgresFolder() === undefined)("the PostgreSQL store (needs PostgreSQL)", () => {
   const programs = postgresFolder()!;
   const dir = mkdtempSync(join(tmpdir(), "ringbench-postgres-"));
   let port = 0;
-  /** The certificate of the authority of the server's own. */
+  /** The certificate of the authority that signed the server's certificate. */
   let authority = "";
 
   const own = (path: string) => USER.uid && chownSync(path, USER.uid, USER.gid);
@@ -70,7 +70,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
       await store.close();
     }
   };
-  /** Connects until the server is as it is to be. */
+  /** Reconnects until the store satisfies the condition. */
   const until = async (isSo: (store: ServedStore) => boolean) => {
     for (let isDone = false; !isDone; ) {
       const store = await connect().catch((error) => {
@@ -100,10 +100,10 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
   storeCases({
     connect,
     intrude: (space) => sql(`CREATE TABLE "ringbench_${space}" (key bytea, value bytea)`),
-    lacks: ["without expiry"],
+    missingFeatures: ["without expiry"],
   });
 
-  test("what a write waits for is said, and decides what it survives", async () => {
+  test("the write level is reported, and determines the durability", async () => {
     const store = await connect();
     expect(store).toMatchObject({
       copies: 1,
@@ -114,25 +114,25 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     await store.close();
     await withTable({ write: "off" }, async ({ durability, notes, clients }) => {
       expect(durability).toBe("memory");
-      expect(notes).toContain("synchronous_commit off: a crash loses the last writes");
+      expect(notes).toContain("synchronous_commit off: a crash loses the most recent writes");
       await clients[0]!.put(KEY, KEY);
     });
     await expect(connect({ write: "remote_apply" })).rejects.toMatchObject({ code: "STORE_LEVEL" });
   });
 
-  test("without syncs it says what a crash of the machine does", async () => {
+  test("with fsync off, a warning describes the risk of a machine crash", async () => {
     const settings = (fsync: string) => [`ALTER SYSTEM SET fsync = ${fsync}`, RELOAD];
     await sql(...settings("off"));
     await until(({ durability }) => durability === "os");
     const store = await connect();
-    expect(store.warnings).toEqual([expect.stringMatching(/fsync=off: .* the whole database$/)]);
+    expect(store.warnings).toEqual([expect.stringMatching(/fsync=off, .* the entire database$/)]);
     expect(store.notes).toContain(store.warnings![0]);
     await store.close();
     await sql(...settings("on"));
     await until(({ durability }) => durability === "group");
   });
 
-  test("a driver without pipelines serves, and is told of", async () => {
+  test("a driver without pipelining works, with a warning", async () => {
     class Older extends pg.Client {
       constructor(settings: pg.ClientConfig) {
         super({ ...settings, pipeline: false });
@@ -141,7 +141,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     const newest = pg.Client;
     pg.Client = Older;
     await withTable({ clients: 100 }, async ({ clients, warnings }) => {
-      expect(warnings).toEqual([expect.stringMatching(/one request at a time .* pg@8\.23/)]);
+      expect(warnings).toEqual([expect.stringMatching(/does not pipeline requests; .* pg@8\.23/)]);
       await Promise.all(clients.map((client) => client.put(KEY, KEY)));
     });
     pg.Client = newest;
@@ -150,7 +150,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     await store.close();
   });
 
-  test("more clients than connections share them", async () => {
+  test("clients share connections if there are more than 64 clients", async () => {
     await withTable({ clients: 1000 }, async ({ clients }) => {
       expect(clients).toHaveLength(64);
       const writes = Array.from({ length: 1000 }, (_, i) => {
@@ -161,7 +161,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     });
   });
 
-  test("a lost connection is told, and opened again", async () => {
+  test("a lost connection is reported, and then reopened", async () => {
     await withTable({}, async ({ clients }) => {
       const [client] = clients;
       const other = new pg.Client(addressOf(port));
@@ -191,14 +191,26 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     });
   });
 
-  test("who cannot come in learns why in one line, without the password", async () => {
+  test("a failed connection gives a one-line reason without the password", async () => {
     const nobody = await freePort();
     const cases: [string, string, RegExp][] = [
-      [addressOf(nobody), "STORE_UNREACHABLE", /; check the address, and start the store$/],
-      [addressOf(port, "secret"), "STORE_PASSWORD", /; give name and password as postgres:.*$/],
-      [`postgres://me@127.0.0.1:${port}/postgres`, "STORE_PASSWORD", /wants a password; give /],
-      [`${addressOf(port)}%`, "STORE_ADDRESS", /: write % as %25 in /],
-      [`${addressOf(port)}s`, "STORE_REFUSED", /"postgress" does not exist; create it/],
+      [
+        addressOf(nobody),
+        "STORE_UNREACHABLE",
+        /; check the address and that the store is running$/,
+      ],
+      [
+        addressOf(port, "secret"),
+        "STORE_PASSWORD",
+        /; specify the user name and password as postgres:.*$/,
+      ],
+      [
+        `postgres://me@127.0.0.1:${port}/postgres`,
+        "STORE_PASSWORD",
+        /requires a password; specify /,
+      ],
+      [`${addressOf(port)}%`, "STORE_ADDRESS", /; write % as %25 in /],
+      [`${addressOf(port)}s`, "STORE_REFUSED", /"postgress" does not exist; create the database/],
       [`${addressOf(port)}?sslmode=require`, "STORE_CERTIFICATE", /; set NODE_EXTRA_CA_CERTS/],
     ];
     for (const [address, code, message] of cases) {
@@ -212,7 +224,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     }
   });
 
-  test("what the address asks for beside its place is done", async () => {
+  test("the query parameters of the address are applied", async () => {
     vi.stubEnv("PGPASSWORD", PASSWORD);
     const at = (parameters: string) => `postgres://me@127.0.0.1:${port}/postgres?${parameters}`;
     await sql("CREATE SCHEMA shop");
@@ -232,8 +244,8 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     await store.close();
     const refusals: [string, string, RegExp][] = [
       ["ssl=true", "STORE_CERTIFICATE", /; set NODE_EXTRA_CA_CERTS/],
-      ["channel_binding=require", "STORE_PASSWORD", / offers no channel binding: ask for TLS too/],
-      ["schema=nowhere", "STORE_REFUSED", /; create the schema of the address/],
+      ["channel_binding=require", "STORE_PASSWORD", / does not offer channel binding; enable TLS/],
+      ["schema=nowhere", "STORE_REFUSED", /; create the schema named in the address/],
       ["options=-c%20nothing%3D1", "STORE_REFUSED", /unrecognized configuration parameter/],
     ];
     for (const [parameter, code, message] of refusals) {
@@ -248,8 +260,8 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     vi.unstubAllEnvs();
   });
 
-  test("a pooler that shares connections out is refused, since it forgets settings", async () => {
-    // As behind a pooler, all connections seem to have the same process.
+  test("a connection pooler is rejected, because it does not preserve settings", async () => {
+    // Make all connections appear to have the same backend process, as they do behind a pooler.
     await sql(
       "CREATE SCHEMA pooler",
       "CREATE FUNCTION pooler.pg_backend_pid() RETURNS int LANGUAGE sql AS 'SELECT 7'",
@@ -257,11 +269,11 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     const pooled = "?options=-c%20search_path%3Dpooler,pg_catalog";
     await expect(connect({}, addressOf(port) + pooled)).rejects.toMatchObject({
       code: "STORE_UNSUPPORTED",
-      message: expect.stringMatching(/ is a pooler of connections; name the server itself, /),
+      message: expect.stringMatching(/ is a connection pooler; connect to the server directly, /),
     });
   });
 
-  test("TLS that is asked for is used, with the login tied to the certificate", async () => {
+  test("TLS is used when requested, also with channel binding", async () => {
     vi.stubEnv("PGPASSWORD", PASSWORD);
     const known = getCACertificates();
     setDefaultCACertificates([...known, authority]);
@@ -284,7 +296,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     vi.unstubAllEnvs();
   });
 
-  test("a synchronous standby has the write, and takes none itself", async () => {
+  test("a synchronous standby receives every write, and rejects direct writes", async () => {
     const login = ["-h", "127.0.0.1", "-p", `${port}`, "-U", "me"];
     run("pg_basebackup", ...login, "-D", join(dir, "standby"), "-R", "-c", "fast", "--no-sync");
     const standby = await freePort();
@@ -299,7 +311,7 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
       expect((await reader.query('SELECT value FROM "ringbench_case"')).rows).toHaveLength(1);
       await reader.end();
     });
-    // Ordinary users do not see how a standby follows.
+    // Unprivileged users cannot see whether a standby is synchronous.
     vi.stubEnv("PGPASSWORD", "ordinary");
     await sql("CREATE ROLE ordinary LOGIN PASSWORD 'ordinary'", "CREATE SCHEMA ordinary");
     await sql("GRANT ALL ON SCHEMA ordinary TO ordinary");
@@ -312,10 +324,10 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
         { write },
         async (store) => {
           expect(store).toMatchObject({ copies: 2, keepsWrites, promise: "fresh until failover" });
-          const loss = keepsWrites ? "has every acknowledged write" : "may lack the last writes";
-          expect(store.notes).toContain(
-            `synchronous_commit ${write}: a standby that takes over ${loss}`,
-          );
+          const loss = keepsWrites
+            ? "has every acknowledged write"
+            : "may be missing the most recent writes";
+          expect(store.notes).toContain(`synchronous_commit ${write}: a promoted standby ${loss}`);
           await store.clients[0]!.put(KEY, KEY);
         },
         `postgres://ordinary@127.0.0.1:${port}/postgres`,
@@ -328,11 +340,13 @@ describe.skipIf(postgresFolder() === undefined)("needs PostgreSQL", () => {
     await expect(alone).rejects.toMatchObject({
       code: "STORE_LEVEL",
       message: expect.stringMatching(
-        /^the address names no replica of [^ ]*: start some, and name them/,
+        /^the address lists no replica of [^ ]*; start a replica and add it/,
       ),
     });
     await sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 2 (*)'", RELOAD);
-    const message = expect.stringContaining("standbys: 1, and commits at on wait for 2: ");
+    const message = expect.stringContaining(
+      "standbys: 1 connected, but synchronous_commit=on waits for 2; ",
+    );
     const opened = async () => (await connect()).close();
     const isRefused = () => {
       return expect(opened()).rejects.toMatchObject({ code: "STORE_LEVEL", message });

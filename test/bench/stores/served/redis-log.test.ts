@@ -1,5 +1,5 @@
-// Goal: a server that only speaks the protocol of Redis is not taken for Redis, and what nobody
-// knows of its log is no promise. redis.test.ts asks a real server.
+// Goal: a server that merely implements the Redis protocol is not mistaken for Redis, and no
+// durability is assumed if its log settings are unknown. redis.test.ts queries a real server.
 
 import { expect, test } from "vitest";
 import {
@@ -16,7 +16,7 @@ test.each([
   [{ redis_version: "7.4.3", garnet_version: "1.0.50" }, "Garnet 1.0.50"],
   [{ redis_version: "7.0.0", kvrocks_version: "2.15.0" }, "Kvrocks 2.15.0"],
   [{}, "Redis ?"],
-])("INFO %j is that of %s", (info, product) => {
+])("INFO %j identifies %s", (info, product) => {
   expect(identifyProduct(new Map(Object.entries(info)))).toBe(product);
 });
 
@@ -26,21 +26,21 @@ test.each([
   ["Redis 7.2.4", SYNCED, "group"],
   ["Valkey 8.1.1", SYNCED, "group"],
   ["KeyDB 6.3.4", SYNCED, "group"],
-  // What these settings mean there is not what they mean in Redis.
+  // These products give the settings a different meaning than Redis does.
   ["Dragonfly 1.38.0", SYNCED, "memory"],
   ["Garnet 1.0.50", SYNCED, "memory"],
-  // Settings that are not told, and values that do not exist yet, promise the least.
+  // For missing settings and unknown values, the weakest possible durability is assumed.
   ["Redis 7.2.4", { appendonly: "yes", appendfsync: "always" }, "os"],
   ["Redis 7.2.4", { appendonly: "yes" }, "memory"],
   ["Redis 7.2.4", { ...SYNCED, appendfsync: "sometimes" }, "memory"],
   ["Redis 7.2.4", {}, "memory"],
-])("%s with %j promises %s", (product, settings, durability) => {
+])("%s with %j has durability %s", (product, settings, durability) => {
   expect(deriveRedisDurability(product, new Map(Object.entries(settings)))).toMatchObject({
     durability,
   });
 });
 
-test("a server that does not tell its settings is said to be unknown", () => {
+test("the log of a server that hides its settings is reported as unknown", () => {
   const log = { durability: "memory", log: expect.stringContaining("unknown") };
   expect(deriveRedisDurability("Redis 7.2.4", undefined)).toEqual(log);
   expect(deriveRedisDurability("Dragonfly 1.38.0", new Map())).toEqual(log);

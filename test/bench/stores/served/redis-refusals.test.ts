@@ -1,4 +1,5 @@
-// Goal: what Redis refuses is told with a code and a cure, whoever speaks its protocol.
+// Goal: error replies of Redis, or of any server that implements its protocol, are reported with an
+// error code and advice.
 
 import { expect, test } from "vitest";
 import { toRedisStoreError } from "../../../../bench/stores/served/redis-server.ts";
@@ -16,14 +17,14 @@ test.each([
   ["WRONGPASS invalid username-password pair or user is disabled.", "STORE_PASSWORD"],
   ['Unknown RESP type 21 "\\u0015"', "STORE_UNREACHABLE"],
   ["WRONGTYPE Operation against a key holding the wrong kind of value", "STORE_FOREIGN"],
-])("%s", (message, code) => {
+])("the reply %j maps to %s, with advice", (message, code) => {
   const made = toRedisStoreError(new Error(message), "here:6379") as StoreError;
   expect(made).toBeInstanceOf(StoreError);
   expect(made.code).toBe(code);
   expect(made.message).toMatch(/^here:6379: [^;]+; [^\n]+$/);
 });
 
-test("a refusal of a single operation has the words of the store", () => {
+test("an error that affects only one operation maps to STORE_REFUSED", () => {
   const made = toRedisStoreError(new Error("TRYAGAIN Multiple keys request"), "here:6379");
   expect(made).toMatchObject({ code: "STORE_REFUSED" });
 });

@@ -11,7 +11,7 @@ import { storeCases } from "./store-cases.ts";
 
 const USE: StoreUse = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
 
-/** As a user of the store would. */
+/** Sends a command as an ordinary client of the server. */
 async function command(port: number, ...words: readonly string[]): Promise<void> {
   const { createClient } = await import("redis");
   const client = createClient({ url: `redis://127.0.0.1:${port}` });
@@ -20,135 +20,142 @@ async function command(port: number, ...words: readonly string[]): Promise<void>
   client.destroy();
 }
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  // A folder for each server, else one would load what another has left.
-  const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-redis-"));
-  afterAll(async () => {
-    await endServers();
-    fs.rmSync(parent, { recursive: true, force: true });
-  });
-  let port = 0;
-  let replicaPort = 0;
-  const start = (own: number, ...more: string[]) => {
-    const dir = fs.mkdtempSync(path.join(parent, "server-"));
-    const plain = ["--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir];
-    return startServer("redis-server", ["--port", `${own}`, ...plain, ...more], own);
-  };
-  const connect = (use: Partial<StoreUse> = {}, at = port) => {
-    return redisKind.connect(new URL(`redis://127.0.0.1:${at}`), { ...USE, ...use });
-  };
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "the Redis store (needs redis-server)",
+  () => {
+    // Each server gets its own directory, so that it does not load another server's files.
+    const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-redis-"));
+    afterAll(async () => {
+      await endServers();
+      fs.rmSync(parent, { recursive: true, force: true });
+    });
+    let port = 0;
+    let replicaPort = 0;
+    const start = (own: number, ...more: string[]) => {
+      const dir = fs.mkdtempSync(path.join(parent, "server-"));
+      const plain = ["--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir];
+      return startServer("redis-server", ["--port", `${own}`, ...plain, ...more], own);
+    };
+    const connect = (use: Partial<StoreUse> = {}, at = port) => {
+      return redisKind.connect(new URL(`redis://127.0.0.1:${at}`), { ...USE, ...use });
+    };
 
-  beforeAll(async () => {
-    port = await freePort();
-    await start(port);
-  });
-
-  storeCases({
-    connect,
-    intrude: async (space) => {
-      const other = await connect({ space });
-      await other.clients[0]!.put(new Uint8Array([1]), new Uint8Array([1]));
-      await other.close();
-    },
-  });
-
-  describe("with a replica", () => {
     beforeAll(async () => {
-      replicaPort = await freePort();
-      await start(replicaPort, "--replicaof", `127.0.0.1 ${port}`);
-      for (let copies = 1; copies < 2; ) {
-        const store = await connect();
-        copies = store.copies;
+      port = await freePort();
+      await start(port);
+    });
+
+    storeCases({
+      connect,
+      intrude: async (space) => {
+        const other = await connect({ space });
+        await other.clients[0]!.put(new Uint8Array([1]), new Uint8Array([1]));
+        await other.close();
+      },
+    });
+
+    describe("with a replica", () => {
+      beforeAll(async () => {
+        replicaPort = await freePort();
+        await start(replicaPort, "--replicaof", `127.0.0.1 ${port}`);
+        for (let copies = 1; copies < 2; ) {
+          const store = await connect();
+          copies = store.copies;
+          await store.close();
+        }
+      });
+
+      test("a write with WAIT 1 is on the replica when it is acknowledged", async () => {
+        const store = await connect({ read: "replica", write: "WAIT 1", clients: 4 });
+        expect(store.clients).toHaveLength(4);
+        for (let i = 0; i < 50; i++) {
+          await store.clients[i % 4]!.put(new Uint8Array([1]), new Uint8Array([i]));
+          const { values } = await store.clients[i % 4]!.get(new Uint8Array([1]));
+          expect(values[0]![0]).toBe(i);
+        }
+        await store.clear();
         await store.close();
-      }
+      });
+
+      test("a replica's address and too few replicas are rejected on connect", async () => {
+        await expect(connect({}, replicaPort)).rejects.toMatchObject({ code: "STORE_READ_ONLY" });
+        await expect(connect({ write: "WAIT 2" })).rejects.toMatchObject({ code: "STORE_LEVEL" });
+      });
     });
 
-    test("a write with WAIT 1 is on the replica when it is acknowledged", async () => {
-      const store = await connect({ read: "replica", write: "WAIT 1", clients: 4 });
-      expect(store.clients).toHaveLength(4);
-      for (let i = 0; i < 50; i++) {
-        await store.clients[i % 4]!.put(new Uint8Array([1]), new Uint8Array([i]));
-        const { values } = await store.clients[i % 4]!.get(new Uint8Array([1]));
-        expect(values[0]![0]).toBe(i);
+    test.each([
+      ["no", "everysec", "no", "memory", "none"],
+      ["yes", "everysec", "no", "memory", "appendfsync everysec, so writes may wait"],
+      ["yes", "no", "no", "os", "appendfsync no"],
+      ["yes", "always", "yes", "os", "appendfsync always, except during an AOF rewrite"],
+      ["yes", "always", "no", "group", "appendfsync always"],
+    ])(
+      "appendonly %s, appendfsync %s, no-appendfsync-on-rewrite %s: %s",
+      async (file, sync, skips, durability, log) => {
+        const own = await freePort();
+        const settings = ["--appendfsync", sync, "--no-appendfsync-on-rewrite", skips];
+        await start(own, "--appendonly", file, ...settings);
+        const store = await connect({}, own);
+        expect(store.durability).toBe(durability);
+        expect(store.notes.join()).toContain(`append-only file: ${log}`);
+        await store.close();
+        await command(own, "ACL", "SETUSER", "default", "-config");
+        const secretive = await connect({}, own);
+        expect(secretive.durability).toBe("memory");
+        expect(secretive.notes.join()).toContain("append-only file: unknown");
+        await secretive.close();
+      },
+    );
+
+    test("foreign marker keys are detected, and an evicting server is rejected", async () => {
+      const store = await connect({ space: "odd" });
+      for (const [key, value] of [
+        ["ringbench:odd", "mine"],
+        ["ringbench:odd#keys", "mine"],
+      ] as const) {
+        await command(port, "SET", key, value);
+        expect(await store.owner()).toBe("somebody else");
+        await command(port, "DEL", key);
       }
-      await store.clear();
+      expect(await store.owner()).toBe("nobody");
       await store.close();
+      await command(port, "CONFIG", "SET", "maxmemory", "100mb");
+      await command(port, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+      await expect(connect()).rejects.toMatchObject({
+        code: "STORE_UNSUPPORTED",
+        message: expect.stringContaining("allkeys-lru"),
+      });
+      await command(port, "CONFIG", "SET", "maxmemory", "0");
     });
 
-    test("a replica takes no writes, and too few replicas are told first", async () => {
-      await expect(connect({}, replicaPort)).rejects.toMatchObject({ code: "STORE_READ_ONLY" });
-      await expect(connect({ write: "WAIT 2" })).rejects.toMatchObject({ code: "STORE_LEVEL" });
+    test("an unreachable address and a wrong password give one-line errors", async () => {
+      const nobody = await freePort();
+      await expect(connect({}, nobody)).rejects.toMatchObject({
+        code: "STORE_UNREACHABLE",
+        message: expect.stringMatching(
+          /^127\.0\.0\.1:\d+: no server is responding at this address;/,
+        ),
+      });
+      const address = new URL(`redis://me:secret@127.0.0.1:${port}`);
+      const refused = redisKind.connect(address, USE);
+      await expect(refused).rejects.toMatchObject({ code: "STORE_PASSWORD" });
+      await expect(refused).rejects.not.toMatchObject({ message: expect.stringMatching("secret") });
     });
-  });
 
-  test.each([
-    ["no", "everysec", "no", "memory", "none"],
-    ["yes", "everysec", "no", "memory", "appendfsync everysec, so writes may wait"],
-    ["yes", "no", "no", "os", "appendfsync no"],
-    ["yes", "always", "yes", "os", "appendfsync always, but not during a rewrite"],
-    ["yes", "always", "no", "group", "appendfsync always"],
-  ])(
-    "appendonly %s, appendfsync %s, no-appendfsync-on-rewrite %s: %s",
-    async (file, sync, skips, durability, log) => {
+    test("a missing password or a TLS mismatch gives an error with advice", async () => {
       const own = await freePort();
-      const settings = ["--appendfsync", sync, "--no-appendfsync-on-rewrite", skips];
-      await start(own, "--appendonly", file, ...settings);
-      const store = await connect({}, own);
-      expect(store.durability).toBe(durability);
-      expect(store.notes.join()).toContain(`append-only file: ${log}`);
-      await store.close();
-      await command(own, "ACL", "SETUSER", "default", "-config");
-      const secretive = await connect({}, own);
-      expect(secretive.durability).toBe("memory");
-      expect(secretive.notes.join()).toContain("append-only file: unknown");
-      await secretive.close();
-    },
-  );
-
-  test("marks of others are not ours, and a cache that evicts is refused", async () => {
-    const store = await connect({ space: "odd" });
-    for (const [key, value] of [
-      ["ringbench:odd", "mine"],
-      ["ringbench:odd#keys", "mine"],
-    ] as const) {
-      await command(port, "SET", key, value);
-      expect(await store.owner()).toBe("somebody else");
-      await command(port, "DEL", key);
-    }
-    expect(await store.owner()).toBe("nobody");
-    await store.close();
-    await command(port, "CONFIG", "SET", "maxmemory", "100mb");
-    await command(port, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
-    await expect(connect()).rejects.toMatchObject({
-      code: "STORE_UNSUPPORTED",
-      message: expect.stringContaining("allkeys-lru"),
+      await start(own, "--requirepass", "secret");
+      await expect(connect({}, own)).rejects.toMatchObject({
+        code: "STORE_PASSWORD",
+        message: expect.stringContaining(
+          "the server requires a password; use redis://:PASSWORD@HOST:PORT,",
+        ),
+      });
+      const withTls = redisKind.connect(new URL(`rediss://127.0.0.1:${port}`), USE);
+      await expect(withTls).rejects.toMatchObject({
+        code: "STORE_UNREACHABLE",
+        message: expect.stringContaining("redis:// without"),
+      });
     });
-    await command(port, "CONFIG", "SET", "maxmemory", "0");
-  });
-
-  test("nobody at the address, and a wrong password, are one line each", async () => {
-    const nobody = await freePort();
-    await expect(connect({}, nobody)).rejects.toMatchObject({
-      code: "STORE_UNREACHABLE",
-      message: expect.stringMatching(/^127\.0\.0\.1:\d+: nothing answers there;/),
-    });
-    const address = new URL(`redis://me:secret@127.0.0.1:${port}`);
-    const refused = redisKind.connect(address, USE);
-    await expect(refused).rejects.toMatchObject({ code: "STORE_PASSWORD" });
-    await expect(refused).rejects.not.toMatchObject({ message: expect.stringMatching("secret") });
-  });
-
-  test("a server that wants a password, or has no TLS, is told what to give", async () => {
-    const own = await freePort();
-    await start(own, "--requirepass", "secret");
-    await expect(connect({}, own)).rejects.toMatchObject({
-      code: "STORE_PASSWORD",
-      message: expect.stringContaining("it wants a password; give redis://:PASSWORD@HOST:PORT,"),
-    });
-    const withTls = redisKind.connect(new URL(`rediss://127.0.0.1:${port}`), USE);
-    await expect(withTls).rejects.toMatchObject({
-      code: "STORE_UNREACHABLE",
-      message: expect.stringContaining("redis:// if not"),
-    });
-  });
-});
+  },
+);

@@ -9,15 +9,20 @@ import {
 import { claimSpace } from "../../../../bench/stores/served/served-store.ts";
 
 interface Cases extends StoreCaseContext {
-  /** Writes, as somebody else, what would be in the way of the space. */
+  /** Writes foreign data that conflicts with the given key space. */
   readonly intrude: (space: string) => Promise<void>;
   /** Whether the store can scan keys in their order. Default: true. */
   readonly hasScans?: boolean;
-  /** What else the store has not. */
-  readonly lacks?: readonly string[];
+  /** Other features that the store does not support, as `MissingFeatureError` names them. */
+  readonly missingFeatures?: readonly string[];
 }
 
-export function storeCases({ connect, intrude, hasScans = true, lacks = [] }: Cases): void {
+export function storeCases({
+  connect,
+  intrude,
+  hasScans = true,
+  missingFeatures = [],
+}: Cases): void {
   for (const { name, needs, run } of STORE_CASES) {
     if (needs === undefined || hasScans) {
       test(name, async () => {
@@ -25,12 +30,12 @@ export function storeCases({ connect, intrude, hasScans = true, lacks = [] }: Ca
           if (error instanceof MissingFeatureError) return error.message;
           throw error;
         });
-        if (lacking !== undefined) expect(lacks).toContain(lacking);
+        if (lacking !== undefined) expect(missingFeatures).toContain(lacking);
       });
     }
   }
 
-  test("keys of somebody else are refused, and stay", async () => {
+  test("a key space with foreign keys is rejected and left unchanged", async () => {
     const store = await connect({ space: "taken" });
     const entry = { space: "taken", scans: false, endpoint: "here" };
     await intrude("taken");

@@ -1,12 +1,12 @@
-// Goal: an address means what its provider meant by it, or is refused with the right spelling.
-// Nothing connects here, since a part of a password could be taken for a host.
+// Goal: an address is interpreted as its provider intended, or is rejected with the correct syntax.
+// These tests only parse and never connect, since part of a password could be mistaken for a host.
 
 import { expect, test, vi } from "vitest";
 import { readAddress } from "../../../../bench/stores/served/address.ts";
 import type { ServedKind } from "../../../../bench/stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../../bench/stores/served/store-kinds.ts";
 
-test("an address names several members of etcd, whatever is in the password", async () => {
+test("an etcd address lists several members, even with a comma in the password", async () => {
   const { url, kind } = await parseStoreAddress("etcd://me:a,b@10.0.0.1:1,10.0.0.2:2,[::1]:3");
   expect(kind.name).toBe("etcd");
   expect(url).toMatchObject({ username: "me", password: "a,b", host: "10.0.0.1:1" });
@@ -27,7 +27,7 @@ test.each([
   "etcd://127.0.0.1:1,127.0.0.1:99999",
   "etcd://127.0.0.1:1,",
   "oracle://127.0.0.1:1",
-])("%s is no address of a store", async (address) => {
+])("%s is rejected as an invalid store address", async (address) => {
   await expect(parseStoreAddress(address)).rejects.toMatchObject({ code: "STORE_ADDRESS" });
 });
 
@@ -40,15 +40,15 @@ test.each([
   "rediss://default:12#w0rd@db.example",
   "etcd://me:p@ss/w0rd@a.example:1,b.example:2",
   "cassandra://me:12/w0rd@db.example",
-])("%s may name two hosts, and is refused without its password", async (address) => {
-  const told = await refusal(address);
-  expect(told).toMatch(
-    /:\/\/(db|a)\.example.*: an "@" behind .* write \/ as %2F, .* and @ as %40 in /,
+])("%s has an ambiguous host, and is rejected without showing the password", async (address) => {
+  const error = await refusal(address);
+  expect(error).toMatch(
+    /:\/\/(db|a)\.example.*: an "@" after .* encode \/ as %2F, .* and @ as %40 in /,
   );
-  expect(told).not.toMatch(/w0rd|p@|@ss/);
+  expect(error).not.toMatch(/w0rd|p@|@ss/);
 });
 
-test("a password that is spelled so is read whole", async () => {
+test("a password with special characters is parsed in full", async () => {
   const { url } = await parseStoreAddress("postgres://me:p%40ss%2Fw0rd@db.example");
   expect(url).toMatchObject({ hostname: "db.example", password: "p%40ss%2Fw0rd" });
   const { url: plain } = await parseStoreAddress("redis://:p@ss,w0rd@db.example:1/2");
@@ -66,77 +66,92 @@ test.each([
   "cassandra://a.example,b.example:9042",
   "cassandra://10.0.0.1, 10.0.0.2\n",
   "postgres://me@db.example/db?sslmode=verify-full&sslrootcert=system",
-])("%s is taken as it is", async (address) => {
+])("%s is accepted", async (address) => {
   await expect(parseStoreAddress(address)).resolves.toBeDefined();
 });
 
 test.each([
-  ["redis://h?db=3", "parameter db is not used: write .* as in redis://HOST:PORT/3"],
-  ["redis://h?ssl=true", "parameter ssl is not used: write rediss:// for TLS"],
-  ["rediss://h?ssl_cert_reqs=none", "ssl_cert_reqs is not used: certificates are always verified"],
-  ["redis://h?password=w0rd", "parameter password is not used: write NAME:PASSWORD@ in front"],
-  ["redis://h?family=0", "parameter family is not used: leave it out"],
-  ["redis:///tmp/redis.sock", "number of the database .* sockets are not reached"],
-  ["redis-cluster://h/3", "a cluster has only the database 0"],
-  ["redis-cluster://h?tls=true", "parameter tls is not used: .* without TLS only"],
-  ["redis://a:1,b:2", "it names 2 servers, and redis takes one"],
-  ["etcd://h?tls=true", "write etcds:// for TLS"],
-  ["etcd://a:1,etcd://b:2", "name all servers behind one etcd://"],
+  ["redis://h?db=3", "parameter db is not supported: put .* as in redis://HOST:PORT/3"],
+  ["redis://h?ssl=true", "parameter ssl is not supported: use rediss:// for TLS"],
+  [
+    "rediss://h?ssl_cert_reqs=none",
+    "ssl_cert_reqs is not supported: certificates are always verified",
+  ],
+  ["redis://h?password=w0rd", "parameter password is not supported: put NAME:PASSWORD@ before"],
+  ["redis://h?family=0", "parameter family is not supported: remove it"],
+  ["redis:///tmp/redis.sock", "database number .* sockets are not supported"],
+  ["redis-cluster://h/3", "Redis Cluster supports only database 0"],
+  [
+    "redis-cluster://h?tls=true",
+    "parameter tls is not supported: TLS is not supported for this store",
+  ],
+  ["redis://a:1,b:2", "the address lists 2 servers, but redis accepts only one"],
+  ["etcd://h?tls=true", "use etcds:// for TLS"],
+  ["etcd://a:1,etcd://b:2", "list all servers after a single etcd://"],
   ["etcd://h/shop", "etcd has no databases"],
-  ["cassandra://h/shop", "a keyspace of its own"],
-  ["cassandra://h?ssl=true", "parameter ssl is not used: .* without TLS only"],
-  ["cassandra://h?consistency=QUORUM", "consistency is not used: --reads and --writes name"],
-  ["etcds://h?cacert=ca.pem", "cacert is not used: certificates are always verified"],
-  ["postgres://h/d?currentSchema=shop", "currentSchema is not used: write schema=NAME"],
-  ["postgres://h/d?sslmode=no-verify", "sslmode is one of .*: certificates are always verified"],
-  ["postgres://h/d?sslrootcert=ca.pem", "sslrootcert is one of system: .* NODE_EXTRA_CA_CERTS"],
-  ["postgres://h/d?pgbouncer=true", "parameter pgbouncer is not used: name the server itself"],
-  ["postgres://h/d?constructor=1", "parameter constructor is not used: leave it out"],
-  ["postgres://h/d?sslmode=requrie", "sslmode is one of disable, allow, prefer, require, "],
-  ["postgres://h/d?sslmode=disable&sslmode=require", "sslmode is given twice"],
-  ["postgres://h/d?target_session_attrs=standby", "target_session_attrs is one of any, "],
-  ["postgres:///d?host=/var/run/postgresql", "parameter host is not used: .* sockets are not"],
-  ["postgres://me@/d?host=/cloudsql/x", "sockets are not reached: write 127.0.0.1:PORT"],
-  ["postgres://%2Fvar%2Frun%2Fpostgresql/d", "sockets are not reached: write 127.0.0.1:PORT"],
-  ["postgres://h/d#x", "nothing may follow a #"],
+  ["cassandra://h/shop", "creates its own keyspace"],
+  ["cassandra://h?ssl=true", "parameter ssl is not supported: TLS is not supported for this store"],
+  [
+    "cassandra://h?consistency=QUORUM",
+    "consistency is not supported: set .* with --reads and --writes",
+  ],
+  ["etcds://h?cacert=ca.pem", "cacert is not supported: certificates are always verified"],
+  ["postgres://h/d?currentSchema=shop", "currentSchema is not supported: use schema=NAME"],
+  [
+    "postgres://h/d?sslmode=no-verify",
+    "sslmode must be one of .*: certificates are always verified",
+  ],
+  [
+    "postgres://h/d?sslrootcert=ca.pem",
+    "sslrootcert must be one of system: .* NODE_EXTRA_CA_CERTS",
+  ],
+  [
+    "postgres://h/d?pgbouncer=true",
+    "parameter pgbouncer is not supported: connect directly to the server",
+  ],
+  ["postgres://h/d?constructor=1", "parameter constructor is not supported: remove it"],
+  ["postgres://h/d?sslmode=requrie", "sslmode must be one of disable, allow, prefer, require, "],
+  ["postgres://h/d?sslmode=disable&sslmode=require", "sslmode appears more than once"],
+  ["postgres://h/d?target_session_attrs=standby", "target_session_attrs must be one of any, "],
+  ["postgres:///d?host=/var/run/postgresql", "parameter host is not supported: .* sockets are not"],
+  ["postgres://me@/d?host=/cloudsql/x", "sockets are not supported: use 127.0.0.1:PORT"],
+  ["postgres://%2Fvar%2Frun%2Fpostgresql/d", "sockets are not supported: use 127.0.0.1:PORT"],
+  ["postgres://h/d#x", "must not contain a fragment"],
   ["postgres://me:100%w0rd@h/d", "write % as %25"],
-  ["postgres://h:port/d", "write each server as HOST:PORT"],
-])("%s is refused for what it says", async (address, cause) => {
-  const told = await refusal(address);
-  expect(told).toMatch(new RegExp(cause));
-  expect(told).not.toMatch("w0rd");
+  ["postgres://h:port/d", "specify each server as HOST:PORT"],
+])("%s is rejected, with the reason", async (address, cause) => {
+  const error = await refusal(address);
+  expect(error).toMatch(new RegExp(cause));
+  expect(error).not.toMatch("w0rd");
 });
 
 test.each([
-  ["redis-cli --tls -u redis://me:w0rd@h:6379", "give the address alone"],
-  ['REDIS_URL="redis://:w0rd@h:6379"', "give the address alone"],
-  ["redis-cli -h h -a w0rd", "give HOST:PORT after"],
+  ["redis-cli --tls -u redis://me:w0rd@h:6379", "pass only the URL"],
+  ['REDIS_URL="redis://:w0rd@h:6379"', "pass only the URL"],
+  ["redis-cli -h h -a w0rd", "use HOST:PORT with one of the prefixes"],
   ["h.example:6380,password=w0rd=,ssl=True", "^this is not .* redis://:PASSWORD@"],
-  ["Server=h;Port=5432;User Id=me;Password=w0rd;", "^this is not .*: write postgres://NAME:PASS"],
-  ["host=h dbname=shop user=me password=w0rd", "^this is not .*: write postgres://NAME:PASSWORD@"],
-  ["jdbc:postgresql://h/shop?user=me&password=w0rd", "write postgres://NAME:PASSWORD@HOST:PORT"],
-  ["postgresql+asyncpg://me:w0rd@h/shop", "write postgres://NAME:PASSWORD@HOST:PORT"],
-  [
-    "https://me:w0rd@a:2379,https://b:2379",
-    "for etcd write etcd://HOST:PORT,.* etcds:// for https",
-  ],
-  ["valkeys://me:w0rd@h", "write rediss://$"],
-  ["scylla://h", "write cassandra://$"],
-  ["redis-sentinel://:w0rd@a:26379,b:26379/0#main", "write redis://HOST:PORT of the primary"],
-  ["etcd://h:2379 --user me:w0rd", "^etcd://h:2379: write each server as HOST:PORT"],
-])("what other programs take, %s, is refused with its spelling here", async (text, told) => {
+  ["Server=h;Port=5432;User Id=me;Password=w0rd;", "^this is not .*; use postgres://NAME:PASS"],
+  ["host=h dbname=shop user=me password=w0rd", "^this is not .*; use postgres://NAME:PASSWORD@"],
+  ["jdbc:postgresql://h/shop?user=me&password=w0rd", "use postgres://NAME:PASSWORD@HOST:PORT"],
+  ["postgresql+asyncpg://me:w0rd@h/shop", "use postgres://NAME:PASSWORD@HOST:PORT"],
+  ["https://me:w0rd@a:2379,https://b:2379", "for etcd, use etcd://HOST:PORT,.* etcds:// for https"],
+  ["valkeys://me:w0rd@h", "use rediss://$"],
+  ["scylla://h", "use cassandra://$"],
+  ["redis-sentinel://:w0rd@a:26379,b:26379/0#main", "use redis://HOST:PORT of the primary"],
+  ["etcd://h:2379 --user me:w0rd", "^etcd://h:2379: specify each server as HOST:PORT"],
+])("%s, in another program's syntax, is rejected with the correct syntax", async (text, told) => {
   expect(await refusal(text)).toMatch(new RegExp(told));
   expect(await refusal(text)).not.toMatch("w0rd");
 });
 
-test("an adapter of the user reads its addresses itself, once it is clear who the host is", () => {
+test("a custom adapter's address is passed through, unless its host is ambiguous", () => {
   const kind = { name: "files", schemes: ["files"] } as unknown as ServedKind;
   const { href } = readAddress("files:///tmp/a@b/100%?any=1#thing", kind, true);
   expect(href).toBe("files:///tmp/a@b/100%?any=1#thing");
   expect(() => readAddress("files://me:p@ss/w0rd@h", kind, true)).toThrow(/^files:\/\/h: an "@"/);
 });
 
-test("without a host it is this machine, also with a password from the environment", async () => {
+test("the host defaults to localhost, also with a password from the environment", async () => {
   vi.stubEnv("RINGBENCH_STORE_PASSWORD", "w0rd");
   const { url } = await parseStoreAddress("postgres:///shop");
   expect(url).toMatchObject({ hostname: "localhost", password: "w0rd", pathname: "/shop" });
