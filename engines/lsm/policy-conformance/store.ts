@@ -122,7 +122,7 @@ class RuleChecker {
     if (failure === undefined) return undefined;
     const policyFailure = String(failure);
     // The message names the violated rule (docs/own-policy.md), unless `plan` itself failed.
-    const rule = / breaks (P[1-4]): /.exec(policyFailure)?.[1] as PolicyRule | undefined;
+    const rule = / violates rule (P[1-4]): /.exec(policyFailure)?.[1] as PolicyRule | undefined;
     this.fail(rule ?? "plan", policyFailure);
     return policyFailure;
   }
@@ -138,7 +138,7 @@ class RuleChecker {
     if (usedFraction > 1) this.fail("spacePercentMax", describeSpaceViolation(usedFraction));
   }
 
-  /** @param hindrance the reason why the checks could not be completed, if any */
+  /** @param abortReason the reason why the checks could not be completed, if any */
   end(abortReason: string | undefined): Findings {
     for (const rule of ["P4", "spacePercentMax"] as const) {
       if (abortReason === undefined || this.#findings.has(rule)) continue;

@@ -1,7 +1,6 @@
 // The conformance cases for compaction policies. Each case reports on one rule (see rules.ts), but
 // the work runs only once per topic: "trees" grows thousands of model trees (trees.ts), and "store"
-// takes a real store through crash cycles (store.ts). Users select cases by name, so the names must
-// stay stable.
+// takes a real store through crash cycles (store.ts). Users select cases by name.
 
 import type { Outcome } from "../../conformance/suite.ts";
 import type { CompactionPolicy } from "../policy.ts";
@@ -24,25 +23,22 @@ const createStoreCase = (rule: PolicyRule, requirement: string): PolicyCase => {
 };
 
 export const POLICY_CASES: readonly PolicyCase[] = [
-  createTreesCase("plan", "thousands of them get an answer"),
-  createTreesCase("P1", "plans name tables of one level, each once"),
-  createTreesCase("P2", "merged tables of level 0 are neighbours in age"),
-  createTreesCase("P3", "plans end when writes do"),
-  createTreesCase("P4", "level 0 has no more tables than declared"),
-  createTreesCase("onlyRuns", "a policy with only runs leaves the other levels alone"),
-  createTreesCase("debtBytes", "the estimate of what is left to merge is a number"),
-  createTreesCase("spacePercentMax", "what is not yet merged fits into its space"),
+  createTreesCase("plan", "`plan` returns a result for thousands of trees"),
+  createTreesCase("P1", "plans select distinct tables of one level"),
+  createTreesCase("P2", "merged level 0 tables are adjacent in age"),
+  createTreesCase("P3", "compaction terminates when writes stop"),
+  createTreesCase("P4", "level 0 has at most `runs` tables when idle"),
+  createTreesCase("onlyRuns", "a policy with `onlyRuns` writes to level 0 only"),
+  createTreesCase("debtBytes", "`debtBytes` returns a non-negative number"),
+  createTreesCase("spacePercentMax", "unmerged data stays within the space limit"),
   createTreesCase("keys", "each merge keeps the newest value of each key"),
-  createStoreCase("keys", "40 losses of power cost no acknowledged write"),
-  createStoreCase("plan", "each plan gets an answer"),
-  createStoreCase("P1", "plans name tables of one level, each once"),
-  createStoreCase("P2", "merged tables of level 0 are neighbours in age"),
-  createStoreCase("P3", "plans end when writes do"),
-  createStoreCase("P4", "level 0 has no more tables than declared, after the last one"),
-  createStoreCase(
-    "spacePercentMax",
-    "what is not yet merged fits into its space, after each of them",
-  ),
+  createStoreCase("keys", "no acknowledged write is lost in 40 power losses"),
+  createStoreCase("plan", "every call of `plan` returns a result"),
+  createStoreCase("P1", "plans select distinct tables of one level"),
+  createStoreCase("P2", "merged level 0 tables are adjacent in age"),
+  createStoreCase("P3", "compaction terminates when writes stop"),
+  createStoreCase("P4", "level 0 has at most `runs` tables when idle after recovery"),
+  createStoreCase("spacePercentMax", "unmerged data stays within the space limit after recovery"),
 ];
 
 /** Runs the cases against one policy, and caches the findings of each topic. */

@@ -2,7 +2,6 @@
 // the suite on one compaction policy.
 
 import { Command } from "commander";
-import type { ListedCase } from "../../../../engines/conformance/subject.ts";
 import {
   type SupervisedReport,
   type SupervisedResult,
@@ -18,7 +17,6 @@ import {
   quoteShellArg,
 } from "../../../../reports/text/format.ts";
 import { toSingleLine } from "../../../../reports/text/plain-text.ts";
-import { describeUnknownName } from "../../../../workloads/nearest.ts";
 import { prepareEngines } from "../../../methods/engines/method.ts";
 import { dbBenchSuite } from "../../../run/db-bench-suite.ts";
 import { runBenchmark } from "../../../run/lifecycle.ts";
@@ -30,6 +28,7 @@ import { Exit, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";
 import { Interrupt } from "../../terminal/interrupt.ts";
 import { ProgressDisplay } from "../../terminal/progress-display.ts";
+import { selectCases } from "./select-cases.ts";
 
 const EXAMPLE = `
 Examples:
@@ -144,15 +143,6 @@ function createOpenTimeoutError(
       `${deadlineMs / 1000} s; fix the engine, or raise --timeout`,
     { cause },
   );
-}
-
-/** Returns the cases whose name contains `filter`. Throws UsageError if there are none. */
-function selectCases(cases: readonly ListedCase[], filter = ""): readonly ListedCase[] {
-  const chosen = cases.filter(({ name }) => name.includes(filter));
-  if (chosen.length > 0) return chosen;
-  const topics = [...new Set(cases.map(({ name }) => name.split(":")[0]!))];
-  const unknown = describeUnknownName("case topic", filter, topics);
-  throw new UsageError(`${unknown} (${topics.join(", ")})`);
 }
 
 function buildDocument(
