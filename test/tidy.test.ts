@@ -1,5 +1,6 @@
-// Lint as a test. Each rule is a pure function in test/tidy/, tested there on planted violations;
-// here the rules meet the checkout. A failure lists `file:line: what is wrong: what to do instead`.
+// Lint rules as a test. Each rule is a pure function in test/tidy/, tested there on deliberate
+// violations; here the rules are applied to the checkout. A failure lists `file:line: what is
+// wrong: what to do instead`.
 
 import { describe, expect, test } from "vitest";
 import { checkSkipNames } from "./skips/skips.ts";
@@ -21,6 +22,7 @@ import { listProblems, type Problem } from "./tidy/problem.ts";
 import { readFacts } from "./tidy/read-facts.ts";
 import { checkSizes } from "./tidy/size-rules.ts";
 import { checkCursorMovements, checkLineLength, checkText } from "./tidy/text-rules.ts";
+import { checkVocabulary, KEPT_NAMES } from "./tidy/vocabulary-rules.ts";
 
 const texts = readCheckout();
 const sources = new Map([...texts].filter(([path]) => path.endsWith(".ts")));
@@ -30,16 +32,16 @@ const manifest = JSON.parse(packageJson) as Manifest;
 
 function expectNone(problems: readonly Problem[]): void {
   const list = listProblems(problems);
-  if (list.length > 0) expect.fail(`${list.length} to mend\n${list.join("\n")}\n`);
+  if (list.length > 0) expect.fail(`${list.length} to fix\n${list.join("\n")}\n`);
 }
 
 describe("the checkout is tidy", () => {
-  test("it was read", () => {
+  test("all source files were read", () => {
     expect(sources.has("engines/engine.ts")).toBe(true);
     expect(facts.length).toBe(sources.size);
   });
 
-  test("no open ends, stray characters, machine paths or registry hosts", () => {
+  test("no to-do markers, stray characters, machine paths or registry hosts", () => {
     expectNone([...texts].flatMap(([path, text]) => checkText(path, text)));
   });
 
@@ -59,7 +61,11 @@ describe("the checkout is tidy", () => {
     expectNone(checkSyntax(facts, DEFAULT_EXPORT_HOMES));
   });
 
-  test("a test that may be skipped says for want of what", () => {
+  test("no identifier or file name has a retired word", () => {
+    expectNone(checkVocabulary(facts, KEPT_NAMES));
+  });
+
+  test("a test that can be skipped names its prerequisite", () => {
     expectNone(checkSkipNames(facts));
   });
 
@@ -67,12 +73,12 @@ describe("the checkout is tidy", () => {
     expectNone(checkDirections(facts));
   });
 
-  test("no circle of imports", () => {
+  test("no import cycles", () => {
     expectNone(checkCircles(facts));
     expectNone(checkFolderCircles(facts));
   });
 
-  test("an agent has no way to the commands of faults, which only the runner may run", () => {
+  test("an agent cannot import the fault commands, which only the runner may run", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
     expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
     for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
@@ -80,7 +86,7 @@ describe("the checkout is tidy", () => {
     }
   });
 
-  test("a worker starts without the schemas of results, which are slow to load", () => {
+  test("a worker starts without the result schemas, which are slow to load", () => {
     const [worker, schemas] = ["bench/run/execute-run.ts", "reports/model/result.ts"];
     expect([sources.has(worker), sources.has(schemas)]).toEqual([true, true]);
     const atStart = facts.map((file) => {
@@ -89,11 +95,11 @@ describe("the checkout is tidy", () => {
     expectNone(checkApart(atStart, worker, schemas));
   });
 
-  test("clock, chance, timers, files, network, processes and threads stay in their homes", () => {
+  test("only designated modules use clocks, randomness, I/O, processes and threads", () => {
     expectNone(checkBans(facts, BANS));
   });
 
-  test("the library does not print, exit, handle signals or change its caller", () => {
+  test("the library does not print, exit, handle signals or modify its host process", () => {
     expectNone(checkHost(facts, HOST_HOMES));
   });
 
@@ -110,7 +116,7 @@ describe("the checkout is tidy", () => {
     expectNone(checkOptional(facts, manifest, "engines/native/"));
   });
 
-  test("packages that users install are imported dynamically too, each in one place", () => {
+  test("peer dependencies are imported dynamically too, each in one place", () => {
     const { "@napi-rs/canvas": canvas = "", ...drivers } = manifest.peerDependencies ?? {};
     const shipped = facts.filter(({ path }) => !/^(test|scripts)\//.test(path));
     for (const [optionalDependencies, home] of [

@@ -59,6 +59,14 @@ export interface SkipFact {
   readonly names: string;
 }
 
+/** A name that the file introduces: a variable, function, type, parameter or member. */
+export interface DeclarationFact {
+  readonly name: string;
+  /** True for a property of an interface or of an object literal. */
+  readonly isField: boolean;
+  readonly line: number;
+}
+
 export interface FileFacts {
   readonly path: string;
   readonly text: string;
@@ -66,6 +74,7 @@ export interface FileFacts {
   readonly exports: readonly ExportFact[];
   readonly functions: readonly FunctionFact[];
   readonly names: readonly NameFact[];
+  readonly declarations: readonly DeclarationFact[];
   readonly syntax: readonly SyntaxFact[];
   readonly skips: readonly SkipFact[];
   /**

@@ -6,6 +6,7 @@ import * as is from "typescript/unstable/ast/is";
 import { createVirtualFileSystem, type FileSystem } from "typescript/unstable/fs";
 import { API } from "typescript/unstable/sync";
 import type { FileFacts, SyntaxFact } from "./facts.ts";
+import { readDeclarations } from "./read-declarations.ts";
 import { readExports } from "./read-exports.ts";
 import { readFunctions } from "./read-functions.ts";
 import { readImports } from "./read-imports.ts";
@@ -88,6 +89,7 @@ export function readFacts(texts: ReadonlyMap<string, string>): FileFacts[] {
         exports: readExports(file),
         functions: readFunctions(file),
         names: readNames(file),
+        declarations: readDeclarations(file),
         syntax: readSyntax(file),
         skips: readSkips(file),
         strings: readStrings(file),
