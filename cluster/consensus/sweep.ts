@@ -99,6 +99,7 @@ export class Sweep {
     // A scan may miss writes that are still pending.
     await records.allSettled();
     while (!this.#coversAllKeys()) {
+      // Simulation digests include this text, so its wording is fixed.
       this.#busyReason = "it lost its disk, and has not got back all keys that it votes on";
       await this.#pause();
       if (this.#generation !== generation) return;

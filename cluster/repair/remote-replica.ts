@@ -48,7 +48,7 @@ export class ComparisonEndedError extends Error {
 
   constructor(reason: EndReason) {
     super(`the comparison ended: ${reason}`);
-    this.name = "EndedError";
+    this.name = "ComparisonEndedError";
     this.reason = reason;
   }
 }

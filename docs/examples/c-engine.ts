@@ -16,7 +16,7 @@ const supports: Capabilities = {
 const fail = (code: EngineError["code"], message: string): never => {
   throw new EngineError(code, `c-engine: ${message}`);
 };
-const refuse = () => fail("ENGINE_UNSUPPORTED", "this feature is not supported");
+const unsupported = () => fail("ENGINE_UNSUPPORTED", "this feature is not supported");
 
 // biome-ignore format: a line for each function
 const FUNCTIONS = {
@@ -34,8 +34,8 @@ const FUNCTIONS = {
 function load() {
   const ffi = process.getBuiltinModule("node:ffi");
   if (ffi === undefined) {
-    const cure = "use 26.9 or newer, or set NODE_OPTIONS=--experimental-ffi on 26.1 or newer";
-    fail("ENGINE_UNAVAILABLE", `Node ${process.versions.node} runs without node:ffi; ${cure}`);
+    const advice = "use 26.9 or newer, or set NODE_OPTIONS=--experimental-ffi on 26.1 or newer";
+    fail("ENGINE_UNAVAILABLE", `Node ${process.versions.node} runs without node:ffi; ${advice}`);
   }
   const library = import.meta.filename.replace(/\.\w+$/, ".so");
   try {
@@ -52,7 +52,7 @@ const native = load();
 const DELETED = 0xffff_ffff; // the value length that marks a tombstone
 const { EBADMSG, ENOENT, EROFS } = constants.errno;
 /** Large enough for the longest record: its header, key and value. */
-const room = new Uint8Array(16 + supports.maxKeyBytes + supports.maxValueBytes);
+const readBuffer = new Uint8Array(16 + supports.maxKeyBytes + supports.maxValueBytes);
 
 /** Returns a non-negative result unchanged, and throws for a negative errno value. */
 function checkResult(result: number, path: string): number {
@@ -66,7 +66,7 @@ function checkResult(result: number, path: string): number {
 function openC(options: EngineOptions): Engine {
   const { dir, durability, fileSystem, settings } = options;
   for (const name of Object.keys(settings)) fail("ENGINE_OPTION", `unknown setting ${name}`);
-  if (!supports.durability.includes(durability)) refuse();
+  if (!supports.durability.includes(durability)) unsupported();
   // Locks and marks the folder. Throws if it is in use or contains other data.
   const lock = claimFolder(fileSystem, dir, { engine: "c", format: 1 }, options.errorIfMissing);
   const path = join(dir, "log");
@@ -82,7 +82,7 @@ function openC(options: EngineOptions): Engine {
     throw error;
   }
   let closing: Promise<void> | undefined;
-  const admit = (key?: Uint8Array, value?: Uint8Array): void => {
+  const validate = (key?: Uint8Array, value?: Uint8Array): void => {
     if (closing !== undefined) fail("ENGINE_CLOSED", "the store is closed");
     const { maxKeyBytes, maxValueBytes } = supports;
     if ((key?.length ?? 0) > maxKeyBytes || (value?.length ?? 0) > maxValueBytes) {
@@ -90,9 +90,9 @@ function openC(options: EngineOptions): Engine {
     }
   };
   const get = (key: Uint8Array): Uint8Array | undefined => {
-    admit(key);
-    const length = native.engine_get(store, key, key.length, room);
-    return length === -ENOENT ? undefined : room.slice(0, check(length)); // a copy (R3)
+    validate(key);
+    const length = native.engine_get(store, key, key.length, readBuffer);
+    return length === -ENOENT ? undefined : readBuffer.slice(0, check(length)); // a copy (R3)
   };
   const write = (key: Uint8Array, value: Uint8Array | undefined, more: number): void => {
     const length = value?.length ?? DELETED;
@@ -100,14 +100,14 @@ function openC(options: EngineOptions): Engine {
     if (more === 0 && durability === "sync") check(native.engine_sync(store));
   };
   const writeOne = (key: Uint8Array, value?: Uint8Array): void => {
-    admit(key, value);
+    validate(key, value);
     write(key, value, 0);
   };
   const writeBatch = (batch: Batch): void => {
-    admit();
-    batch.forEach(admit); // validates the entire batch before writing any of it (R1)
-    let left = batch.count;
-    batch.forEach((key, value) => void write(key, value, --left > 0 ? 1 : 0));
+    validate();
+    batch.forEach(validate); // validates the entire batch before writing any of it (R1)
+    let remaining = batch.count;
+    batch.forEach((key, value) => void write(key, value, --remaining > 0 ? 1 : 0));
   };
   const close = async (): Promise<void> => {
     try {
@@ -121,11 +121,11 @@ function openC(options: EngineOptions): Engine {
     name: "c", supports, durability,
     get, getMany: (keys) => keys.map(get),
     put: writeOne, delete: (key) => writeOne(key), batch: writeBatch,
-    flush: () => { admit(); check(native.engine_sync(store)); },
+    flush: () => { validate(); check(native.engine_sync(store)); },
     stats: () => closing !== undefined ? {} :
       { keys: native.engine_keys(store), diskBytes: native.engine_log_length(store), files: 1 },
-    scan: refuse, snapshot: refuse,
-    compact: async () => refuse(), verify: async () => refuse(), checkpoint: async () => refuse(),
+    scan: unsupported, snapshot: unsupported,
+    compact: async () => unsupported(), verify: async () => unsupported(), checkpoint: async () => unsupported(),
     close: () => (closing ??= close()),
   };
 }

@@ -6,11 +6,11 @@ import type { Found, ServedKind, ServedStore, StoreClient, StoreUse } from "ring
 import { STORE_ERRORS, StoreError } from "ringbench/store";
 
 /** Hex file names sort in key order. The suffix distinguishes records from the marker file. */
-const nameOf = (key: Uint8Array) => `${Buffer.from(key).toString("hex")}.record`;
-const MARK = "made-by-ringbench";
+const toFileName = (key: Uint8Array) => `${Buffer.from(key).toString("hex")}.record`;
+const MARKER_FILE = "made-by-ringbench";
 
 /** Resolves to undefined if the file or folder does not exist. */
-async function ifThere<T>(work: Promise<T>): Promise<T | undefined> {
+async function ignoreMissing<T>(work: Promise<T>): Promise<T | undefined> {
   try {
     return await work;
   } catch (error) {
@@ -19,10 +19,10 @@ async function ifThere<T>(work: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function clientOf(dir: string): StoreClient {
+function createClient(dir: string): StoreClient {
   let writes = 0;
   const get = async (key: Uint8Array): Promise<Found> => {
-    const value = await ifThere(readFile(join(dir, nameOf(key))));
+    const value = await ignoreMissing(readFile(join(dir, toFileName(key))));
     return { values: value === undefined ? [] : [value], attempts: 1 };
   };
   const done: Found = { values: [], attempts: 1 };
@@ -32,18 +32,18 @@ function clientOf(dir: string): StoreClient {
     get,
     getFromAll: get, // there is only one replica
     put: async (key, value) => {
-      const file = join(dir, nameOf(key));
+      const file = join(dir, toFileName(key));
       const part = `${file}.${++writes}`; // write, then rename: reads never see a partial record
-      await ifThere(writeFile(part, value).then(() => rename(part, file)));
+      await ignoreMissing(writeFile(part, value).then(() => rename(part, file)));
       return done;
     },
     delete: async (key) => {
-      await ifThere(rm(join(dir, nameOf(key))));
+      await ignoreMissing(rm(join(dir, toFileName(key))));
       return done;
     },
     scan: async (from, limit) => {
       const names = (await readdir(dir)).filter((name) => name.endsWith(".record")).sort();
-      const rest = names.filter((name) => name >= nameOf(from));
+      const rest = names.filter((name) => name >= toFileName(from));
       const keys = rest.slice(0, limit + 1).map((name) => Buffer.from(name.slice(0, -7), "hex"));
       const page = keys.slice(0, limit);
       const entries = await Promise.all(
@@ -57,7 +57,7 @@ function clientOf(dir: string): StoreClient {
 async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> {
   const dir = join(fileURLToPath(`file://${address.pathname}`), `ringbench-${space}`);
   return {
-    clients: [clientOf(dir)], // logical clients are distributed over these connections
+    clients: [createClient(dir)], // logical clients are distributed over these connections
     version: "1",
     copies: 1,
     durability: "os",
@@ -65,13 +65,13 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
     promise: "linearizable",
     // Reports who created the data. The three results are fixed by the ServedStore interface.
     owner: async () => {
-      const names = (await ifThere(readdir(dir))) ?? [];
+      const names = (await ignoreMissing(readdir(dir))) ?? [];
       if (names.length === 0) return "nobody";
-      return names.includes(MARK) ? "ringbench" : "somebody else";
+      return names.includes(MARKER_FILE) ? "ringbench" : "somebody else";
     },
     claim: async () => {
       await mkdir(dir, { recursive: true });
-      await writeFile(join(dir, MARK), "");
+      await writeFile(join(dir, MARKER_FILE), "");
     },
     hasOrder: async () => true,
     clear: () => rm(dir, { recursive: true, force: true }),

@@ -1,4 +1,5 @@
-// The verdicts of claims by version 1 of the method. Frozen: it checks published verdicts only.
+// Evaluates claims by version 1 of the method. The behaviour is frozen, because this code only
+// validates verdicts that were published with that version.
 //
 // It differs from the current method in that `<` and `>` include their bound, one seed decides any
 // claim, and fewer kinds of rows are rejected.
@@ -19,8 +20,8 @@ const ERROR_RATE = 0.05;
 const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
 
 /**
- * Returns for each claim all checks that have its verdict. Which of them a result has stored
- * depended on the order of its plan.
+ * Returns, for each claim, all checks that have the claim's verdict. A result stores only one of
+ * them, chosen by the order of its plan.
  */
 export function judgeByMethod1(
   given: readonly GivenClaim[],

@@ -1,18 +1,18 @@
-// The intervals of claims by version 1 of the method. Frozen: it checks published verdicts only.
+// Computes the confidence intervals of claims by version 1 of the method. The behaviour is frozen,
+// because this code only validates verdicts that were published with that version.
 //
-//  1. Figures are compared by their logarithms, since settings change them by factors.
-//  2. Runs of one repeat were measured close together, so what made the machine slower then is in
-//     all of them. A comparison of two settings pairs the runs of a repeat, which takes it out.
-//  3. The spread that remains is pooled over all settings, so that a few repeats are enough. Some
-//     settings vary more than others, though, so it only counts as much as POOLED_RUNS more runs of
-//     what is compared.
+//  1. Values are compared by their logarithms, since settings change them by factors.
+//  2. The runs of one repeat were measured close together, so a slowdown of the machine affects all
+//     of them. A comparison of two settings pairs the runs of a repeat, which cancels that drift.
+//  3. The residual variance is pooled over all settings, so that a few repeats are enough. Some
+//     settings vary more than others, so the pool has only the weight of POOLED_RUNS extra runs.
 
 import { quantileOfT } from "../../../reports/analysis/distributions.ts";
 
-/** Logarithms of a figure by repeat. */
+/** The logarithms of a metric, by repeat. */
 export type Runs = ReadonlyMap<number, number>;
 
-/** The ends of an interval; equal where nothing is left to chance. */
+/** The bounds of an interval. They are equal if the value is deterministic. */
 export type Interval = readonly [low: number, high: number];
 
 interface Spread {
@@ -27,15 +27,19 @@ export class Noise {
   /** @param all the runs of all settings */
   constructor(all: readonly Runs[]) {
     this.#alone = sumOf(all.map((runs) => residualsOf([runs])));
-    // Only settings with the same repeats show what was common to them.
+    // The effect of a repeat can be estimated only from settings that have the same repeats.
     const blocks = Map.groupBy(all, (runs) => [...runs.keys()].sort((a, b) => a - b).join());
     const shared = [...blocks.values()].filter((group) => group.length > 1);
     const sum = sumOf(shared.map(residualsOf));
-    // Without partners nothing is known of what a repeat has in common: the safe side is nothing.
+    // Without such settings the effect of a repeat is unknown, so assume that there is none, which
+    // gives wider intervals.
     this.#paired = sum.degreesOfFreedom > 0 ? sum : this.#alone;
   }
 
-  /** The difference of two settings; undefined for fewer than two common repeats. */
+  /**
+   * Returns the interval of the difference between two settings, or undefined if they have fewer
+   * than two repeats in common.
+   */
   difference(left: Runs, right: Runs, error: number): Interval | undefined {
     const common = [...left.keys()].filter((run) => right.has(run));
     if (common.length < 2) return undefined;
@@ -44,19 +48,22 @@ export class Noise {
     return around(differences, { pooled: this.#paired, runs: 2, error });
   }
 
-  /** The figure of one setting; undefined for a single run. */
+  /** Returns the interval of one setting's mean, or undefined for a single run. */
   level(runs: Runs, error: number): Interval | undefined {
     if (runs.size < 2) return undefined;
     return around([...runs.values()], { pooled: this.#alone, runs: 1, error });
   }
 }
 
-/** More would find smaller differences, and give more wrong verdicts about unsteady settings. */
+/**
+ * A higher weight would detect smaller differences, but give more wrong verdicts for noisy
+ * settings.
+ */
 const POOLED_RUNS = 2;
 
 interface Known {
   readonly pooled: Spread;
-  /** Runs in each value. */
+  /** The number of runs that contribute to each value: 2 for a difference, otherwise 1. */
   readonly runs: number;
   readonly error: number;
 }
@@ -73,7 +80,10 @@ function around(values: readonly number[], { pooled, runs, error }: Known): Inte
   return [middle - reach, middle + reach];
 }
 
-/** What neither the setting nor the repeat explains; of a single setting, what is not its mean. */
+/**
+ * Returns the sum of squares that neither the setting nor the repeat explains. For a single
+ * setting, this is the sum of squares around its mean.
+ */
 function residualsOf(group: readonly Runs[]): Spread {
   const repeats = [...group[0]!.keys()];
   const isPaired = group.length > 1;

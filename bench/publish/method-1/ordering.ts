@@ -1,7 +1,7 @@
 // How `choose` ordered engines before choices recorded their method. Sites still hold such choices,
 // and `publish` checks them by this rule, so it must not change.
 //
-// It is a two-way ANOVA of the logarithms, by engine and start. All pairs share its residual
+// It is a two-way ANOVA of the logarithms, by engine and trial. All pairs share its residual
 // variance, and the error rate is divided among them (Bonferroni).
 
 import { quantileOfT } from "../../../reports/analysis/distributions.ts";
@@ -10,7 +10,9 @@ import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 const ERROR_RATE = 0.01;
 const MARGIN = Math.log(1.05);
 
-/** @param rates by engine, all of the same starts, at least two */
+/**
+ * @param rates the throughput of each engine by trial; all engines have the same two or more trials
+ */
 export function orderByMethod1(
   rates: ReadonlyMap<string, readonly number[]>,
 ): Pick<Choice, "pairs" | "equal"> {
