@@ -71,7 +71,9 @@ test("a member that dies during the switch step can be declared gone", async () 
     await node.declareGone(["n4"]);
     // Declaring two nodes gone one at a time risks the same data as declaring both at once.
     const other = node.declareGone(["n5"]);
-    await expect(other).rejects.toMatchObject(refusal("with n4, n5 go acknowledged writes"));
+    await expect(other).rejects.toMatchObject(
+      refusal("removing n4, n5 may lose acknowledged writes"),
+    );
     await node.declareGone(["n5"], { force: true });
     await cluster.sleep(3000);
     expect(node.ownership).toMatchObject({ step: "stable", epoch: 6 });

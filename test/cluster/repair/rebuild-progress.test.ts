@@ -20,7 +20,7 @@ interface Rebuilding {
   readonly events: NodeEvent[];
 }
 
-/** Runs the script when n2 has just lost its disk. Only n1 has the keys then, and n3 is down. */
+/** Runs the script right after n2 has lost its disk. Only n1 has the keys then, and n3 is down. */
 async function afterLoss(durability: Durability, script: (it: Rebuilding) => Promise<void>) {
   const events: NodeEvent[] = [];
   const scrub = { bytesPerSecond: 1e9, restMs: 500 };
@@ -68,7 +68,7 @@ async function restart(
 }
 
 describe.each(RESTARTS)("at durability %s, after %s", (durability, how) => {
-  test("a node that never runs as long as the longest write becomes complete", async () => {
+  test("a rebuild finishes even if no uptime is as long as the longest write", async () => {
     await afterLoss(durability, async (it) => {
       it.cluster.believe("n3", true);
       for (let i = 0; i < 6 && !isDone(it.events); i++) {
@@ -81,7 +81,7 @@ describe.each(RESTARTS)("at durability %s, after %s", (durability, how) => {
     });
   });
 
-  test("what was pulled is not compared again", async () => {
+  test("partitions that were already pulled are not pulled again", async () => {
     await afterLoss(durability, async (it) => {
       const { cluster, events } = it;
       await cluster.sleep(LONGEST_WRITE_MS + 2000);
@@ -95,10 +95,10 @@ describe.each(RESTARTS)("at durability %s, after %s", (durability, how) => {
   });
 });
 
-test("a loss of power right after a rebuild takes nothing that was copied", async () => {
+test("a power loss right after a rebuild loses none of the copied keys", async () => {
   await afterLoss("os", async (it) => {
     const { cluster, machine, events } = it;
-    // Nothing can be copied, and so nothing is synced, until the last moment.
+    // No keys can be copied, and so none are synced, until just before the rebuild ends.
     cluster.believe("n1", false);
     await cluster.sleep(LONGEST_WRITE_MS + 1200);
     for (const node of ["n1", "n3"]) cluster.believe(node, true);
@@ -133,13 +133,13 @@ const SECOND_LOSSES: [string, Durability, (it: Rebuilding) => Promise<void>][] =
       files.makeDirSync(`${dir}/lost+found`);
       machine.disk.kill();
       machine.start();
-      // The next start finds the files of a new engine.
+      // The next restart finds the files of a new, empty engine.
       await cluster.sleep(200);
       await restart(it, "kill");
     },
   ],
   [
-    "a process without a log is killed",
+    "the process is killed at durability memory",
     "memory",
     async (it) => {
       await restart(it, "stop");
@@ -147,9 +147,9 @@ const SECOND_LOSSES: [string, Durability, (it: Rebuilding) => Promise<void>][] =
       await restart(it, "kill");
     },
   ],
-  ["the scrub misses a key", "group", ({ cluster }) => cluster.lose("n2", KEYS[0]!)],
+  ["the scrub finds that a key is missing", "group", ({ cluster }) => cluster.lose("n2", KEYS[0]!)],
   [
-    "the scrub misses a key before a crash",
+    "the scrub finds a missing key, and the node then crashes",
     "group",
     async (it) => {
       await it.cluster.lose("n2", KEYS[0]!);
@@ -176,7 +176,7 @@ test.each(SECOND_LOSSES)("progress is discarded if %s", async (_, durability, lo
   });
 });
 
-describe("the file", () => {
+describe("the progress file", () => {
   const partition = new Partition(9, 100);
   const progress = new RebuildProgress();
   progress.useRing(3);
@@ -184,7 +184,7 @@ describe("the file", () => {
   progress.founders.add("n3");
   const file = progress.encode(1500);
 
-  test("counts pulls only for their ring", () => {
+  test("keeps completed pulls only for the ring that they were made in", () => {
     const read = new RebuildProgress(file);
     read.useRing(3);
     expect([read.waitedMs, [...read.founders]]).toEqual([1500, ["n3"]]);
@@ -193,7 +193,7 @@ describe("the file", () => {
     expect(read.hasPull(partition, "n1")).toBe(false);
   });
 
-  test("is ignored if it is damaged", () => {
+  test("is ignored if it is corrupt", () => {
     const nothing = new RebuildProgress().encode(0);
     fuzz({
       samples: [file],

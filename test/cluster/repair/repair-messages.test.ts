@@ -17,7 +17,7 @@ const head = {
 const number = 7;
 const most = 2 ** 48 - 1;
 
-/** With the bytes of each, which nodes of other versions count on. */
+/** Each message with its encoding, which must stay compatible with nodes of other versions. */
 const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
   [{ kind: "sums", ...head, level: 0, nodes: [0] }, "0180808080802005ffffffff0ff7ffffff0f64000100"],
   [
@@ -142,31 +142,31 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
   [{ kind: "busy", number, waitMs: 250 }, "2107fa01"],
 ];
 
-describe("messages of anti-entropy", () => {
-  test.each(MESSAGES)("%j has its bytes, and comes back", (message, hex) => {
+describe("anti-entropy messages", () => {
+  test.each(MESSAGES)("%j encodes to the expected bytes, and round-trips", (message, hex) => {
     expect(Buffer.from(encode(message)).toString("hex")).toBe(hex);
     expect(decode(encode(message))).toEqual(message);
   });
 
-  test("that are none are refused, and whatever is taken has one form", () => {
+  test("are rejected if malformed, and have exactly one encoding if accepted", () => {
     const messages = MESSAGES.map(([message]) => message);
     fuzzMessages(messages, encode, decode);
   });
 
   test.each<[string, number[]]>([
-    ["nothing", []],
+    ["no bytes", []],
     ["an unknown request", [9, 1, 1, 1, 0, 9]],
-    ["an unknown answer", [34, 1]],
-    ["a node that the level does not have", [1, 7, 5, 9, 9, 100, 1, 1, 2]],
-    ["nodes that do not rise", [1, 7, 5, 9, 9, 100, 4, 2, 3, 0]],
+    ["an unknown response", [34, 1]],
+    ["a tree node that is out of range for its level", [1, 7, 5, 9, 9, 100, 1, 1, 2]],
+    ["tree nodes that are not strictly ascending", [1, 7, 5, 9, 9, 100, 4, 2, 3, 0]],
     ["an empty span", [2, 7, 5, 9, 9, 100, 1, 0, 0]],
-    ["two spans that are one", [2, 7, 5, 9, 9, 100, 2, 0, 4, 0, 4]],
-    ["a span behind the end", [2, 7, 5, 9, 9, 100, 1, 0, 92]],
-    ["an offset behind the end", [18, 7, 4, 1, 4, 0, 0, 0, 0, 0, 1]],
-    ["a hash of nothing", [18, 7, 4, 1, 3, 0, 0, 0, 0, 0, 0]],
-    ["a reason that is none", [32, 7, 4]],
-    ["something behind it", [33, 7, 4, 0]],
-  ])("with %s are refused", (_, bytes) => {
+    ["two spans that adjoin", [2, 7, 5, 9, 9, 100, 2, 0, 4, 0, 4]],
+    ["a span past the end of the partition", [2, 7, 5, 9, 9, 100, 1, 0, 92]],
+    ["an offset past the end", [18, 7, 4, 1, 4, 0, 0, 0, 0, 0, 1]],
+    ["the hash that is reserved for absent keys", [18, 7, 4, 1, 3, 0, 0, 0, 0, 0, 0]],
+    ["an unknown refusal reason", [32, 7, 4]],
+    ["trailing bytes", [33, 7, 4, 0]],
+  ])("with %s are rejected", (_, bytes) => {
     const error = expect.objectContaining({ code: "CLUSTER_MESSAGE" });
     expect(() => decode(Uint8Array.from(bytes))).toThrow(error);
   });

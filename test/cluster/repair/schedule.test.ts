@@ -8,7 +8,7 @@ import { SmallNetwork } from "./small-network.ts";
 const INTERVAL_MS = 10_000;
 const NODES = ["a", "b", "c"];
 
-/** Schedules of three nodes whose exchanges take a while and do nothing. */
+/** Runs the schedules of three nodes, with fake exchanges that take 50 ms and repair nothing. */
 class Paces {
   readonly network = new SmallNetwork({ seed: 1 });
   readonly begun: { by: string; peer: string; partition: Partition; at: number }[] = [];
@@ -18,7 +18,7 @@ class Paces {
     tokens: Uint32Array.from({ length: 16 }, (_, i) => i * 2 ** 28),
   });
   end: EndReason = "equal";
-  /** The most that went on at a time, of a node and of a node with another. */
+  /** The peak number of concurrent exchanges, per node ("a") and per node and peer ("a b"). */
   readonly goingMax = new Map<string, number>();
   readonly #going = new Map<string, number>();
 
@@ -65,7 +65,7 @@ class Paces {
     await this.network.until(this.network.sleep(ms));
   }
 
-  /** How often each pair was compared, by whomever. */
+  /** Counts the exchanges of each pair of replicas and partition, whichever node started them. */
   pairs(): Map<string, number> {
     const pairs = new Map<string, number>();
     for (const { by, peer, partition } of this.begun) {
@@ -76,8 +76,8 @@ class Paces {
   }
 }
 
-describe("a schedule", () => {
-  test("compares each partition with each other replica once in an interval", async () => {
+describe("the anti-entropy schedule", () => {
+  test("compares each partition with each other replica once per interval", async () => {
     const paces = new Paces();
     await paces.run(INTERVAL_MS * 1.2);
     expect(paces.pairs().size).toBe(16 * 3);
@@ -87,7 +87,7 @@ describe("a schedule", () => {
       expect(times, pair).toBeGreaterThanOrEqual(8);
       expect(times, pair).toBeLessThanOrEqual(12);
     }
-    // The work is shared.
+    // Every node starts a share of the exchanges.
     for (const id of NODES) {
       expect(paces.begun.filter(({ by }) => by === id).length).toBeGreaterThan(100);
     }
@@ -95,7 +95,7 @@ describe("a schedule", () => {
     expect(paces.goingMax.get("a b")).toBe(1);
   });
 
-  test("tries again soon what came to no end, and waits for those that are down", async () => {
+  test("retries a failed exchange early, and skips peers that are down", async () => {
     const paces = new Paces();
     paces.end = "timeout";
     await paces.run(INTERVAL_MS * 2);
@@ -109,7 +109,7 @@ describe("a schedule", () => {
     expect(paces.begun.length).toBeGreaterThan(20);
   });
 
-  test("hurries when it is told to, also where the other node would begin", async () => {
+  test("expedites all exchanges with a peer, even those the peer would start", async () => {
     const paces = new Paces();
     await paces.run(INTERVAL_MS * 2);
     paces.begun.length = 0;
@@ -124,7 +124,7 @@ describe("a schedule", () => {
     expect(new Set(later.map(({ partition }) => String(partition))).size).toBeLessThan(16);
   });
 
-  test("follows a new plan, and stops", async () => {
+  test("follows a change of partitions, and starts no exchange after stop", async () => {
     const paces = new Paces(["a"]);
     await paces.run(INTERVAL_MS);
     paces.partitions = splitIntoPartitions({ tokens: Uint32Array.of(5, 7) });

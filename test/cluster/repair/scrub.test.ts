@@ -40,8 +40,8 @@ async function filled(options: { engine?: string; seed: number }, keys = 800) {
   return { network, node };
 }
 
-describe.each(["memory", "lsm", "hashlog"])("a scrub over %s", (engine) => {
-  test("finds nothing where nothing is wrong, also while writes go on", async () => {
+describe.each(["memory", "lsm", "hashlog"])("a scrub on the %s engine", (engine) => {
+  test("finds nothing in an intact store, even during concurrent writes", async () => {
     const { network, node } = await filled({ engine, seed: 1 });
     const { scrub, findings } = scrubOf(node, { bytesPerSecond: 20_000 });
     const round = scrub.round();
@@ -63,9 +63,9 @@ describe.each(["memory", "lsm", "hashlog"])("a scrub over %s", (engine) => {
     expect(network.nowMs).toBeGreaterThan(200);
   });
 
-  test("finds records that are none, are others, or are gone", async () => {
+  test("finds malformed, changed and missing records", async () => {
     const { network, node } = await filled({ engine, seed: 2 });
-    // Past the replica, as damage comes.
+    // Write directly to the engine, bypassing the index, as corruption would.
     await node.data.put(bytes("k0005"), Buffer.from([0, 9, 9, 9]));
     await node.data.put(bytes("k0400"), (await node.data.get(bytes("k0007")))!);
     await node.data.delete(bytes("k0600"));
@@ -85,7 +85,7 @@ describe.each(["memory", "lsm", "hashlog"])("a scrub over %s", (engine) => {
 });
 
 describe("a scrub", () => {
-  test("does not take a write for damage that comes while it looks", async () => {
+  test("does not mistake a concurrent write for corruption", async () => {
     const { network, node } = await filled({ seed: 5 }, 100);
     const older = (await node.data.get(bytes("k0001")))!;
     const { runtime, data, index } = node;
@@ -97,7 +97,7 @@ describe("a scrub", () => {
       index,
       budget: new ByteBudget(runtime, { bytesPerSecond: 1e9 }),
       check: (record) => {
-        // Another record takes the place of the one that is being looked at.
+        // Overwrite the record while the scrub is checking it.
         const key = bytes(`k${String(checked++).padStart(4, "0")}`);
         index.stored(key, record.slice(), older, data.put(key, older));
       },
@@ -108,7 +108,7 @@ describe("a scrub", () => {
     expect(findings).toEqual([]);
   });
 
-  test("names the keys whose values are damaged on the disk, and goes on behind them", async () => {
+  test("reports each key whose value is corrupt on disk, and continues past it", async () => {
     const disk = new MemoryDisk();
     const network = new SmallNetwork({ seed: 3, engine: "hashlog", durability: "group" });
     let node = await network.open("a", disk);
@@ -132,7 +132,7 @@ describe("a scrub", () => {
     }
   });
 
-  test("keeps to its budget, and goes on from where it was", async () => {
+  test("stays within its byte budget, and resumes from its last position", async () => {
     const { network, node } = await filled({ seed: 4 });
     const { scrub } = scrubOf(node, { bytesPerSecond: 3000 });
     const startMs = network.nowMs;

@@ -1,5 +1,5 @@
-// A few nodes that repair each other, in virtual time over a network that loses, doubles and delays
-// what is sent.
+// A few nodes that repair each other in virtual time, over a network that drops, duplicates and
+// delays messages.
 
 import { AntiEntropy } from "../../../cluster/repair/anti-entropy.ts";
 import type { AntiEntropyEvent } from "../../../cluster/repair/events.ts";
@@ -26,18 +26,19 @@ export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text
 
 export interface NetworkOptions {
   readonly seed: number;
-  /** Of datagrams, 0 to 1. */
+  /** The probability that a datagram is dropped, from 0 to 1. */
   readonly loss?: number;
+  /** The probability that a datagram is duplicated, from 0 to 1. */
   readonly doubles?: number;
   readonly delayMaxMs?: number;
   readonly planted?: string;
   readonly policy?: PolicyName;
   readonly engine?: string;
-  /** Ends of partitions. */
+  /** The ring positions at which the partitions end. */
   readonly tokens?: readonly number[];
   readonly durability?: Durability;
   readonly bytesPerSecond?: number;
-  /** The engine of the index takes its time. */
+  /** Whether the engine of the index delays its reads and writes. */
   readonly isLate?: boolean;
 }
 
@@ -51,7 +52,6 @@ export class SmallNetwork {
   readonly errors: unknown[] = [];
   readonly partitions: Partition[];
   readonly marks = new Map<string, number>();
-  /** Datagrams are not delivered between these two. */
   readonly #options: NetworkOptions;
 
   constructor(options: NetworkOptions) {
@@ -91,7 +91,7 @@ export class SmallNetwork {
     };
   }
 
-  /** Delivers a payload, or not, or twice, some time later. */
+  /** Delivers a payload after a random delay. The payload may be dropped or duplicated. */
   send(from: NodeId, to: NodeId, payload: Uint8Array): void {
     const { loss = 0, doubles = 0, delayMaxMs = 10 } = this.#options;
     const times = 1 + (this.random.nextDouble() < doubles ? 1 : 0);
@@ -114,7 +114,10 @@ export class SmallNetwork {
     return node;
   }
 
-  /** Runs until the work is done, and gives what it gave; throws what went wrong anywhere. */
+  /**
+   * Runs the scheduler until `work` settles, and returns its result. Also rethrows the first error
+   * of any background task.
+   */
   async until<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined;
     work.then(
@@ -125,7 +128,8 @@ export class SmallNetwork {
     const isOver = (): boolean => outcome !== undefined || this.errors.length > 0;
     await this.scheduler.run(this.scheduler.nowUs + limitMs * 1000, isOver);
     if (this.errors.length > 0) throw this.errors[0];
-    if (outcome === undefined) throw new Error(`seed ${this.#options.seed}: not done in time`);
+    if (outcome === undefined)
+      throw new Error(`seed ${this.#options.seed}: the work did not finish within the time limit`);
     const ended = outcome as { readonly value: T } | { readonly error: unknown };
     if ("error" in ended) throw ended.error;
     return ended.value;
@@ -135,7 +139,7 @@ export class SmallNetwork {
     return new Promise((resolve) => this.scheduler.schedule(ms * 1000, resolve));
   }
 
-  /** Until the index and all trees of a node are made. */
+  /** Runs the scheduler until the index and all hash trees of the node are built. */
   async ready(node: EntropyNode): Promise<void> {
     for (let i = 0; i < 10_000 && !isReady(node); i++) await this.until(this.sleep(1));
     if (!isReady(node)) throw new Error(`seed ${this.#options.seed}: ${node.id} is not ready`);
@@ -146,7 +150,7 @@ function isReady({ index }: EntropyNode): boolean {
   return index.isReady && index.partitions.every((it) => index.treeOf(it) !== undefined);
 }
 
-/** Exchanges of one node with another about every partition, one after the other. */
+/** Runs an exchange between two nodes for each partition in turn, and returns the events. */
 export async function exchangeAll(
   network: SmallNetwork,
   from: EntropyNode,
@@ -159,8 +163,8 @@ export async function exchangeAll(
   return network.events.slice(first);
 }
 
-// One node of a small network: real engines on a disk in memory, real versions, and a replica that
-// tells the index of its changes as the real one does.
+// One node of a small network. It has real engines on an in-memory disk and real versioning, and it
+// notifies the index of each change as the production replica does.
 
 export class EntropyNode {
   readonly id: NodeId;
@@ -175,8 +179,8 @@ export class EntropyNode {
   readonly budget: ByteBudget;
   readonly policy: ConflictPolicy;
   readonly versions: ReplicaVersions;
-  /** Keys whose writes fail before they begin. */
-  isFull = false;
+
+  /** The number of calls to `merge`. */
   merges = 0;
   #requests = 0;
   readonly #locks = new Map<string, Promise<void>>();
@@ -263,7 +267,7 @@ export class EntropyNode {
     this.network.nodes.delete(this.id);
   }
 
-  /** A write of a client that has seen what is there; without a value a delete. */
+  /** Writes like a client that has read the current value. Without a value, it deletes the key. */
   put(key: string, value?: string): Promise<void> {
     return this.change(bytes(key), (stored) => {
       const context = stored === undefined ? undefined : this.versions.read(stored).context;
@@ -295,12 +299,15 @@ export class EntropyNode {
     );
   }
 
-  /** Takes the key away with all that is known of it, as a reaper does. */
+  /** Removes the key and its version history, as the tombstone reaper does. */
   remove(key: string): Promise<void> {
     return this.change(bytes(key), () => null);
   }
 
-  /** One change of a key after the other; null takes it away. */
+  /**
+   * Changes a key under its lock. `change` returns the new record, null to remove the key, or
+   * undefined to leave it unchanged. `skipsIndex` is for a planted bug.
+   */
   async change(
     key: Uint8Array,
     change: (stored: Uint8Array | undefined) => Uint8Array | undefined | null,
@@ -328,7 +335,7 @@ export class EntropyNode {
     await written;
   }
 
-  /** Every key with the versions that are stored of it. */
+  /** Returns every key with its stored versions, in hex. */
   async contents(): Promise<Map<string, string>> {
     const found = new Map<string, string>();
     const cursor = this.data.scan();

@@ -1,5 +1,5 @@
-// The three cases of Riak's verify_aae, with no reads at all: replicas converge by anti-entropy
-// alone, and then there is nothing more to repair. The schedule decides who asks whom, and when.
+// The three cases of Riak's verify_aae test, without any reads: replicas converge through
+// anti-entropy alone, and then nothing more is repaired. The schedule starts all exchanges.
 
 import { describe, expect, test } from "vitest";
 import type { Partition } from "../../../cluster/repair/key-index.ts";
@@ -15,7 +15,7 @@ const INTERVAL_MS = 60_000;
 const N = 3;
 const IDS = ["a", "b", "c", "d"];
 
-/** Four nodes, of which each partition has three. */
+/** Four nodes; each partition is replicated on three of them. */
 class Cluster {
   readonly network: SmallNetwork;
   readonly #schedules = new Map<string, Schedule>();
@@ -73,7 +73,7 @@ class Cluster {
     return this.replicasOf(partition).map((id) => this.network.nodes.get(id)!);
   }
 
-  /** Writes a key on so many of its replicas. */
+  /** Writes a key to the given number of its replicas. */
   async write(key: string, value: string, replicas: number): Promise<void> {
     const [first, ...others] = this.nodesOf(key);
     await first!.put(key, value);
@@ -85,7 +85,7 @@ class Cluster {
     for (let i = 0; i < KEYS; i++) await this.write(`k${i}`, value, replicasOf(i));
   }
 
-  /** Keys of which the replicas do not hold the same, or one holds nothing. */
+  /** Counts the keys that differ between their replicas, or are missing from a replica. */
   async apart(): Promise<number> {
     const contents = new Map<string, Map<string, string>>();
     for (const [id, node] of this.network.nodes) contents.set(id, await node.contents());
@@ -97,7 +97,7 @@ class Cluster {
     return apart;
   }
 
-  /** Lets the schedules work until all is equal; then, for two rounds, nothing may be repaired. */
+  /** Runs the schedules until all replicas are equal, then expects two rounds without repairs. */
   async converges(): Promise<void> {
     const { network } = this;
     expect(await this.apart()).toBeGreaterThan(0);
@@ -122,25 +122,25 @@ class Cluster {
   }
 }
 
-describe.each(ENGINES)("verify_aae over %s", (engine) => {
-  test("lose a whole partition", async () => {
+describe.each(ENGINES)("verify_aae on the %s engine", (engine) => {
+  test("replicas converge after a node loses all its data", async () => {
     const cluster = await Cluster.open(1, engine);
     await cluster.writeAll("v1", () => N);
     expect(await cluster.apart()).toBe(0);
-    // All that the node had is gone, its index too.
+    // The node restarts on an empty disk, without its data or its index.
     await cluster.crash("b");
     await cluster.start("b");
     await cluster.converges();
   });
 
-  test("write fewer than N", async () => {
+  test("replicas converge after writes to fewer than N replicas", async () => {
     const cluster = await Cluster.open(2, engine);
     const random = new Random(2);
     await cluster.writeAll("v1", () => 1 + random.nextBelow(N));
     await cluster.converges();
   });
 
-  test("update fewer than N", async () => {
+  test("replicas converge after updates to fewer than N replicas", async () => {
     const cluster = await Cluster.open(3, engine);
     const random = new Random(3);
     await cluster.writeAll("v1", () => N);
@@ -149,7 +149,7 @@ describe.each(ENGINES)("verify_aae over %s", (engine) => {
     await cluster.converges();
   });
 
-  test("and a node that crashed makes its index anew, and is brought what it missed", async () => {
+  test("a crashed node rebuilds its index, and receives the writes it missed", async () => {
     const cluster = await Cluster.open(4, engine);
     await cluster.writeAll("v1", () => N);
     const disk = await cluster.crash("c");

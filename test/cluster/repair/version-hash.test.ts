@@ -1,4 +1,5 @@
-// The hash of versions says the same as the policies: equal where a merge would change nothing.
+// The version hash must agree with the conflict policies: two hashes are equal exactly when a merge
+// would change nothing.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -19,7 +20,7 @@ const POLICIES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 const KEY = bytes("k7");
 const HASH_BOUND = 2 ** 48;
 
-/** What some replicas have of one key after some writes and merges. */
+/** Returns the version sets of one key on three replicas, after random writes and merges. */
 function randomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
   const empty: DvvSet = { entries: [], anonymous: [] };
   const replicas: DvvSet[] = Array.from({ length: 3 }, () => empty);
@@ -45,7 +46,7 @@ function randomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
 }
 
 describe.each(POLICIES)("%s", (name) => {
-  test("equal sets have one hash, and others have not", () => {
+  test("equal version sets have the same hash, and different sets do not", () => {
     const policy = createPolicy(name);
     let [equal, different] = [0, 0];
     for (let seed = 1; seed <= 1500; seed++) {
@@ -66,7 +67,7 @@ describe.each(POLICIES)("%s", (name) => {
     expect(Math.min(equal, different)).toBeGreaterThan(1000);
   });
 
-  test("what is remembered of overwritten requests does not count", () => {
+  test("the remembered IDs of overwritten requests do not affect the hash", () => {
     const policy = createPolicy(name);
     const forgetful = createPolicy(name, { requestMemory: 0 });
     let shorter = 0;
@@ -83,7 +84,7 @@ describe.each(POLICIES)("%s", (name) => {
     expect(shorter).toBeGreaterThan(100);
   });
 
-  test("what is merged changes the hash just when the replica stores it", () => {
+  test("a merge changes the hash exactly when it changes the version set", () => {
     const policy = createPolicy(name);
     for (let seed = 1; seed <= 500; seed++) {
       const [a, b] = randomSets(policy, new Random(seed));
@@ -94,7 +95,7 @@ describe.each(POLICIES)("%s", (name) => {
     }
   });
 
-  test("only the bytes of a value do not count", () => {
+  test("the hash covers the metadata and length of a value, but not its bytes", () => {
     const write = (value?: string, change: object = {}): number => {
       const policy = createPolicy(name);
       const written = policy.update(undefined, {
@@ -121,7 +122,7 @@ describe.each(POLICIES)("%s", (name) => {
     expect(new Set([...others, hash]).size).toBe(others.length + 1);
   });
 
-  test("bytes that are cut short or longer are no set", () => {
+  test("a truncated encoding, or one with trailing bytes, is rejected", () => {
     const policy = createPolicy(name);
     const set = policy.encode(randomSets(policy, new Random(4))[0]!);
     const error = expect.objectContaining({ code: "VERSION_STATE" });
@@ -142,7 +143,7 @@ describe("the hash of a record", () => {
   });
   const set = policy.encode((written as { set: DvvSet }).set);
 
-  test("is that of its set, whatever the replica's own epoch", () => {
+  test("equals the hash of its version set, regardless of the replica's own epoch", () => {
     for (const own of [[0], [9], [0x80, 0x01]]) {
       expect(computeRecordHash(KEY, new Uint8Array([...own, ...set]))).toBe(
         computeVersionsHash(KEY, set),
@@ -150,13 +151,13 @@ describe("the hash of a record", () => {
     }
   });
 
-  test("depends on the key, and is what it was when indexes were written", () => {
+  test("depends on the key, and matches the values stored in existing indexes", () => {
     expect(computeVersionsHash(bytes("k8"), set)).not.toBe(computeVersionsHash(KEY, set));
     expect(computeVersionsHash(KEY, set).toString(16)).toBe("76da77efb890");
     expect(computeVersionsHash(bytes(""), set).toString(16)).toBe("6414b540552a");
   });
 
-  test("a tombstone is told from a value", () => {
+  test("distinguishes a tombstone from a value", () => {
     const deleted = policy.update((written as { set: DvvSet }).set, {
       request: { client: 5, number: 7 },
       actor: { node: "n1", epoch: 7 },

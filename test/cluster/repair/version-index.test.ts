@@ -1,4 +1,4 @@
-// The index and the trees follow the data engine through random histories: writes, merges,
+// The index and the hash trees must match the data engine after random histories of writes, merges,
 // removals, growth, failed commits, clean stops and crashes.
 
 import { describe, expect, test } from "vitest";
@@ -12,7 +12,7 @@ import { bytes, type EntropyNode, SmallNetwork } from "./small-network.ts";
 
 const ENGINES = ["memory", "lsm", "hashlog"];
 
-/** Some writes of some keys at once, of which some may fail. */
+/** Runs concurrent random writes, deletes and removals, and returns how many of them failed. */
 async function writeSome(node: EntropyNode, random: Random, count: number): Promise<number> {
   const works = Array.from({ length: count }, () => {
     const key = `k${random.nextBelow(400)}`;
@@ -35,8 +35,8 @@ async function opened(
   return node;
 }
 
-describe.each(ENGINES)("over %s", (engine) => {
-  test("the index is what the data are after any history", async () => {
+describe.each(ENGINES)("the version index on the %s engine", (engine) => {
+  test("matches the data after random histories", async () => {
     for (let seed = 1; seed <= 4; seed++) {
       const node = await opened(seed, engine);
       const random = new Random(seed);
@@ -45,7 +45,7 @@ describe.each(ENGINES)("over %s", (engine) => {
         await node.network.ready(node);
         await expectTrueIndex(node, `${engine}, seed ${seed}, round ${round}`);
       }
-      // 400 keys in 4 partitions: trees have grown and shrunk.
+      // With 400 keys in 4 partitions the trees have grown; removing the keys shrinks them.
       for (let i = 0; i < 400; i++) await node.remove(`k${i}`);
       await node.network.ready(node);
       await expectTrueIndex(node, `${engine}, seed ${seed}, at the end`);
@@ -54,14 +54,14 @@ describe.each(ENGINES)("over %s", (engine) => {
     }
   });
 
-  test("writes that fail after they were shown leave the index true", async () => {
+  test("stays correct when writes fail after they became visible", async () => {
     let failed = 0;
     for (let seed = 1; seed <= 4; seed++) {
       const node = await opened(seed, engine, { durability: "group" });
       const random = new Random(seed);
       for (let round = 0; round < 8; round++) {
-        // A full disk for a while: commits fail, and what they showed is undone. The log has room
-        // for some of them.
+        // While the disk is full, commits fail and their visible writes are rolled back. Some
+        // commits still fit into the log.
         const isFull = round % 2 === 1;
         if (isFull) node.disk.capacityBytes = 0;
         failed += await writeSome(node, random, isFull ? 200 : 40);
@@ -73,7 +73,7 @@ describe.each(ENGINES)("over %s", (engine) => {
     expect(failed).toBeGreaterThan(100);
   });
 
-  test("after a clean stop it is believed, and after a crash made anew", async () => {
+  test("is reused after a clean stop, and rebuilt after a crash", async () => {
     const network = new SmallNetwork({ seed: 5, engine, durability: "group" });
     const disk = new MemoryDisk();
     let node = await network.open("a", disk);
@@ -93,10 +93,10 @@ describe.each(ENGINES)("over %s", (engine) => {
     disk.losePower(new Random(8));
     node = await network.open("a", disk);
     await network.ready(node);
-    await expectTrueIndex(node, "after a loss of power");
+    await expectTrueIndex(node, "after a power loss");
   });
 
-  test("it is made from what is there while writes go on", async () => {
+  test("is built from existing data during concurrent writes", async () => {
     const network = new SmallNetwork({ seed: 9, engine });
     const disk = new MemoryDisk();
     let node = await network.open("a", disk);
@@ -109,10 +109,10 @@ describe.each(ENGINES)("over %s", (engine) => {
     for (; !node.index.isReady && rounds < 500; rounds++) await writeSome(node, random, 20);
     expect(rounds).toBeGreaterThan(3);
     await network.ready(node);
-    await expectTrueIndex(node, "built beside writes");
+    await expectTrueIndex(node, "built during writes");
   });
 
-  test("another plan has other trees, and the old ones where they are the same", async () => {
+  test("builds trees for new partitions, and keeps those of unchanged ones", async () => {
     const node = await opened(3, engine);
     await writeSome(node, new Random(3), 300);
     await node.network.ready(node);
@@ -123,13 +123,13 @@ describe.each(ENGINES)("over %s", (engine) => {
     expect(node.index.treeOf(kept)).toBe(tree);
     await writeSome(node, new Random(4), 100);
     await node.network.ready(node);
-    await expectTrueIndex(node, "another plan");
+    await expectTrueIndex(node, "after the partitions changed");
   });
 });
 
-test("an index whose engine fails is made anew once it works again", async () => {
+test("an index whose engine fails is rebuilt once the engine works again", async () => {
   const node = await opened(4, "memory");
-  // So few that no tree grows, which would make it anew as well.
+  // Write so few keys that no tree grows, because growth would also rebuild the tree.
   await writeSome(node, new Random(4), 25);
   const put = node.indexEngine.put.bind(node.indexEngine);
   node.indexEngine.put = () => {
@@ -142,7 +142,7 @@ test("an index whose engine fails is made anew once it works again", async () =>
   await expectTrueIndex(node, "after a failure of its engine");
 });
 
-test("an index whose engine takes its time is true as well", async () => {
+test("an index on an engine with delayed writes still matches the data", async () => {
   for (let seed = 1; seed <= 4; seed++) {
     const network = new SmallNetwork({ seed, isLate: true, durability: "group" });
     const disk = new MemoryDisk();
@@ -156,7 +156,7 @@ test("an index whose engine takes its time is true as well", async () => {
       await writes;
       disk.capacityBytes = Number.POSITIVE_INFINITY;
     }
-    // The engine of the index may have failed as well; then it is made anew.
+    // The engine of the index may also have failed, in which case the index is rebuilt.
     await network.ready(node);
     await network.until(network.sleep(1000));
     await network.ready(node);
@@ -169,7 +169,7 @@ test("an index whose engine takes its time is true as well", async () => {
   }
 });
 
-test("plans that follow each other while trees are made leave the last one's", async () => {
+test("if partitions change while trees are built, the final trees are correct", async () => {
   for (let seed = 1; seed <= 3; seed++) {
     const node = await opened(seed, "memory");
     for (let i = 0; i < 2000; i++) await node.put(`many${i}`, "v");
@@ -187,8 +187,8 @@ test("plans that follow each other while trees are made leave the last one's", a
   }
 });
 
-describe("a write between a failure and its news", () => {
-  test("is counted from what the index has, not from what it found", async () => {
+describe("a write that races with the report of a failed write", () => {
+  test("updates the trees from the index entry, not from the record it replaced", async () => {
     const node = await opened(6, "memory");
     const [one, two] = await records(node);
     const key = bytes("k");
@@ -197,16 +197,17 @@ describe("a write between a failure and its news", () => {
       fail = () => reject(new EngineError("ENGINE_NO_SPACE", "the disk is full"));
     });
     node.index.stored(key, undefined, one, failing);
-    // The engine has undone it, and the next write finds nothing: before anybody was told.
+    // The engine has rolled back the first write, so the next write finds no record. The index has
+    // not been notified of the failure yet.
     await node.data.put(key, two);
     node.index.stored(key, undefined, two, undefined);
     fail();
     await node.network.until(node.network.sleep(10));
     await node.network.ready(node);
-    await expectTrueIndex(node, "after the news");
+    await expectTrueIndex(node, "after the failure was reported");
   });
 
-  test("is seen by one who looks the key up meanwhile", async () => {
+  test("is noticed by a concurrent lookup of the dirty key", async () => {
     const node = await opened(7, "memory");
     const [one, two] = await records(node);
     const key = bytes("k");
@@ -225,11 +226,11 @@ describe("a write between a failure and its news", () => {
     expect(node.index.isReady).toBe(false);
     await node.network.until(node.network.sleep(500));
     node.data.get = get;
-    await expectTrueIndex(node, "after the doubt");
+    await expectTrueIndex(node, "after the dirty key was corrected");
   });
 });
 
-/** Two records of a key that were made by two writes. */
+/** Returns the records of two successive writes to one key. */
 async function records(node: EntropyNode): Promise<[Uint8Array, Uint8Array]> {
   const made: Uint8Array[] = [];
   for (const value of ["one", "two"]) {

@@ -1,4 +1,4 @@
-// Contacts and keyspaces of the tests of this folder, in short.
+// Shorthand constructors of contacts, keyspaces and quorum requirements for this folder's tests.
 
 import { createKeyspace, type Keyspace } from "../../../cluster/keyspace.ts";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
@@ -20,6 +20,7 @@ export function pending(node: string, dc = "a"): Contact {
   return { node, dc, role: "pending" };
 }
 
+/** Returns a requirement for this many nodes, primaries, and nodes per data centre. */
 export function need(
   nodes: number,
   primaries = 0,

@@ -7,7 +7,7 @@ import { put } from "../versioning/writes.ts";
 
 const RUNS = 300;
 
-test("nothing stored is 0, and all else is 1 to 2^53 - 1", () => {
+test("the digest is 0 for an absent key, and otherwise from 1 to 2^53 - 1", () => {
   expect(computeVersionsDigest(undefined)).toBe(0);
   const random = new Random(1);
   let highest = 0;
@@ -21,7 +21,7 @@ test("nothing stored is 0, and all else is 1 to 2^53 - 1", () => {
   expect(highest).toBeGreaterThan(2 ** 52);
 });
 
-test("any other bit is another digest, and every bit of digests is used", () => {
+test("flipping any input bit changes the digest, and all 53 digest bits are used", () => {
   const bytes = Uint8Array.from({ length: 150 }, (_, i) => i * 7);
   const digests = new Set([computeVersionsDigest(bytes)]);
   const bits = new Set<number>();
@@ -37,7 +37,7 @@ test("any other bit is another digest, and every bit of digests is used", () => 
 });
 
 describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
-  /** What three replicas hold after writes here and there, some of which knew of others. */
+  /** Returns the version sets of three replicas after random writes, some with a read context. */
   function replicasOf(seed: number): { policy: ReturnType<typeof createPolicy>; sets: DvvSet[] } {
     const random = new Random(seed);
     const policy = createPolicy(name);
@@ -53,7 +53,7 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
     return { policy, sets: sets.map((set) => set!) };
   }
 
-  test("replicas that merged in whatever order have one digest", () => {
+  test("replicas have the same digest regardless of the merge order", () => {
     let differed = 0;
     for (let seed = 0; seed < RUNS; seed++) {
       const { policy, sets } = replicasOf(seed);
@@ -71,7 +71,7 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
         ),
       );
       expect(new Set(digests).size, `seed ${seed}`).toBe(1);
-      // Nor does it matter whether what came was encoded on its way.
+      // Encoding and decoding the sets before the merge does not change the digest either.
       const travelled = sets.map((set) => policy.decode(policy.encode(set)));
       const [a, b, c] = travelled;
       const again = policy.encode(policy.merge(a!, policy.merge(b!, c!)));

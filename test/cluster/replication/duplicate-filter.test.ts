@@ -5,13 +5,13 @@ import { Random } from "../../../workloads/random.ts";
 
 const WINDOW = 256;
 const FAR = 2 ** 22;
-/** Its word of the bitmap may be a part of the window only. */
+/** The window moves in 32-bit words, so it may cover up to 31 fewer sequence numbers. */
 const WINDOW_MIN = WINDOW - 31;
 
 const numberOf = (turn: number, slot = 7): number => turn * SLOTS + slot;
 
-describe("copies of messages", () => {
-  test("the second is known, and so are the later ones, whatever slot the number has", () => {
+describe("duplicate messages", () => {
+  test("are detected on every repetition, whatever the slot of the request number", () => {
     const copies = new DuplicateFilter(WINDOW, FAR);
     for (const turn of [0, 1, 31, 32, 2 ** 32, 2 ** 37 - 1]) {
       for (const slot of [0, 1, SLOTS - 1]) {
@@ -23,7 +23,7 @@ describe("copies of messages", () => {
     }
   });
 
-  test.each([1, 2, 3, 4])("a window has what a set would have, seed %i", (seed) => {
+  test.each([1, 2, 3, 4])("are detected as by a set, within the window (seed %i)", (seed) => {
     const random = new Random(seed);
     const copies = new DuplicateFilter<number>(WINDOW, FAR);
     const model = new Set<number>();
@@ -32,16 +32,16 @@ describe("copies of messages", () => {
     copies.isDuplicate(9, numberOf(highest));
     let tooOld = 0;
     for (let i = 0; i < 20_000; i++) {
-      // Turns are left out, many of them now and then, and what comes is up to 300 turns late.
+      // Sequence numbers are skipped, sometimes many at once, and arrive up to 300 late.
       const isJump = random.nextBelow(500) === 0;
       const offset = isJump ? random.nextBelow(600) : 30 - random.nextBelow(330);
       const turn = highest + offset;
       const isCopy = copies.isDuplicate(9, numberOf(turn));
-      if (turn > highest - WINDOW_MIN) expect(isCopy, `turn ${turn}`).toBe(model.has(turn));
+      if (turn > highest - WINDOW_MIN) expect(isCopy, `sequence ${turn}`).toBe(model.has(turn));
       else if (turn <= highest - WINDOW) {
-        expect(isCopy, `turn ${turn}`).toBe(true);
+        expect(isCopy, `sequence ${turn}`).toBe(true);
         tooOld++;
-      } else if (model.has(turn)) expect(isCopy, `turn ${turn}`).toBe(true);
+      } else if (model.has(turn)) expect(isCopy, `sequence ${turn}`).toBe(true);
       if (!isCopy) model.add(turn);
       highest = Math.max(highest, turn);
     }
@@ -49,7 +49,7 @@ describe("copies of messages", () => {
     expect(model.size).toBeGreaterThan(5000);
   });
 
-  test("a copy is known after many more messages than the window is long", () => {
+  test("are detected after many more messages than the window holds", () => {
     const copies = new DuplicateFilter(WINDOW, FAR);
     const start = 2 ** 35;
     expect(copies.isDuplicate("n1", numberOf(start))).toBe(false);
@@ -57,7 +57,7 @@ describe("copies of messages", () => {
     for (let turn = start + 1; turn < start + 200_000; turn++) {
       if (copies.isDuplicate("n1", numberOf(turn))) taken++;
     }
-    expect(taken, "new messages that were taken for copies").toBe(0);
+    expect(taken, "new messages that were mistaken for duplicates").toBe(0);
     expect(copies.isDuplicate("n1", numberOf(start))).toBe(true);
     expect(copies.isDuplicate("n1", numberOf(start + 100_000))).toBe(true);
     expect(copies.isDuplicate("n2", numberOf(start))).toBe(false);
@@ -68,17 +68,20 @@ describe("a sender that restarts", () => {
   test.each([
     ["higher", 2 ** 30, 2 ** 35],
     ["lower", 2 ** 35, 2 ** 30],
-    ["at the first turn", 2 ** 35, 1],
-  ])("%s is heard, and copies of both runs are known", (_, before, after) => {
-    const copies = new DuplicateFilter(WINDOW, FAR);
-    const runs = [before, after].map((start) => [0, 1, 2, 500, 501].map((i) => start + i));
-    for (const turn of runs.flat()) expect(copies.isDuplicate("n1", numberOf(turn))).toBe(false);
-    for (const turn of runs.flat()) expect(copies.isDuplicate("n1", numberOf(turn))).toBe(true);
-    // A late copy of the first run has not moved the window of the second.
-    expect(copies.isDuplicate("n1", numberOf(after + 502))).toBe(false);
-  });
+    ["minimal", 2 ** 35, 1],
+  ])(
+    "with %s sequence numbers is accepted, and duplicates of both runs are detected",
+    (_, before, after) => {
+      const copies = new DuplicateFilter(WINDOW, FAR);
+      const runs = [before, after].map((start) => [0, 1, 2, 500, 501].map((i) => start + i));
+      for (const turn of runs.flat()) expect(copies.isDuplicate("n1", numberOf(turn))).toBe(false);
+      for (const turn of runs.flat()) expect(copies.isDuplicate("n1", numberOf(turn))).toBe(true);
+      // A late duplicate from the first run has not moved the window of the second run.
+      expect(copies.isDuplicate("n1", numberOf(after + 502))).toBe(false);
+    },
+  );
 
-  test("near below where it was is heard when its turns have caught up", () => {
+  test("just below its old sequence number is accepted once it catches up", () => {
     const copies = new DuplicateFilter(WINDOW, FAR);
     const start = 2 ** 35;
     expect(copies.isDuplicate("n1", numberOf(start))).toBe(false);
@@ -87,7 +90,7 @@ describe("a sender that restarts", () => {
     expect(copies.isDuplicate("n1", numberOf(start + 1))).toBe(false);
   });
 
-  test("often is remembered by its last three runs", () => {
+  test("repeatedly is tracked for its last three runs", () => {
     const copies = new DuplicateFilter(WINDOW, FAR);
     const starts = [1, 2, 3, 4].map((run) => run * 2 ** 30);
     for (const start of starts) expect(copies.isDuplicate("n1", numberOf(start))).toBe(false);
@@ -96,7 +99,7 @@ describe("a sender that restarts", () => {
   });
 });
 
-test("of very many senders those that were heard last are remembered", () => {
+test("with too many senders, the least recently seen one is evicted", () => {
   const copies = new DuplicateFilter<number>(WINDOW, FAR);
   for (let sender = 0; sender < 512; sender++) copies.isDuplicate(sender, numberOf(5));
   expect(copies.isDuplicate(0, numberOf(5))).toBe(true);

@@ -1,13 +1,15 @@
 import { expect, test } from "vitest";
 import { bytes, inCluster, type SmallCluster, texts } from "./small-cluster.ts";
 
-/** One way from n1, so that its questions and their answers do not overlap by chance. */
+/**
+ * The one-way latency from n1 to each node. They differ, so that responses arrive in a fixed order.
+ */
 const WAY_MS: Readonly<Record<string, number>> = { n2: 50, n3: 75 };
 const ALL = { consistency: { level: "ALL" } } as const;
 const MODE = { fanOut: "all", digests: true, repair: "off", hedge: false } as const;
 const TIMEOUTS = { timeoutMs: 10_000, attemptTimeoutMs: 10_000 };
 
-/** What becomes of n2 when n1 has its digest, and has asked it for the versions. */
+/** The faults that hit n2 after n1 has received its digest and requested its versions. */
 const FATES: Readonly<Record<string, (cluster: SmallCluster) => void>> = {
   slow: ({ world }) => {
     world.network.link("n2", "n1").cloggedUntilUs = world.scheduler.nowUs + 200_000;
@@ -16,13 +18,13 @@ const FATES: Readonly<Record<string, (cluster: SmallCluster) => void>> = {
   silent: (cluster) => cluster.silence("n2", true),
 };
 
-// The versions of n3, which has none, are there after 250 ms.
+// The response of n3, which has no versions, arrives after 250 ms.
 test.each([
-  ["slow", "is waited for", ["new"], 300, 500],
-  ["failing", "is not waited for", [], 200, 300],
-  ["silent", "is waited for during a tenth of the time", [], 1080, 1130],
+  ["slow", "waits for it", ["new"], 300, 500],
+  ["failing", "does not wait for it", [], 200, 300],
+  ["silent", "waits for a tenth of the timeout", [], 1080, 1130],
 ])(
-  "who alone has a write, said so first, and is %s then %s",
+  "if the first responder alone has a write and is then %s, the read %s",
   async (fate, _, values, atLeastMs, atMostMs) => {
     const distanceOf = (from: string, to: string) => {
       const oneWayMs = from === "n1" ? WAY_MS[to] : to === "n1" ? WAY_MS[from] : undefined;

@@ -5,7 +5,7 @@ import { createPolicy } from "../../../cluster/versioning/policy.ts";
 
 const MIB = 1024 * 1024;
 
-test("of more values than one message can carry the rest are errors of their own", () => {
+test("a multi-get returns a per-key error for each value that does not fit", () => {
   const policy = createPolicy("dvv");
   const request = { client: 1, number: 1 };
   const actor = { node: "n1", epoch: 1 };
@@ -16,7 +16,7 @@ test("of more values than one message can carry the rest are errors of their own
       actor,
       nowWallMs: 1,
     });
-    if (written.outcome === "refused") throw new Error("the first write is taken");
+    if (written.outcome === "refused") throw new Error("the first write must be accepted");
     return policy.encode(written.set);
   };
   const keys = Array.from({ length: 40 }, (_, i) => Uint8Array.of(i));

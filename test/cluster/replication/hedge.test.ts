@@ -15,8 +15,8 @@ function times(count: number, latencyMs: number): number[] {
   return new Array<number>(count).fill(latencyMs);
 }
 
-describe("the delay", () => {
-  test("is not known before a hundred requests", () => {
+describe("the hedge delay", () => {
+  test("is undefined until 100 requests have been recorded", () => {
     const budget = recorded({ delayMaxMs: 100 }, times(99, 10));
     expect(budget.getDelayMs()).toBeUndefined();
     budget.record(10);
@@ -24,12 +24,12 @@ describe("the delay", () => {
   });
 
   test.each([0.5, 0.9, 0.99])(
-    "is the quantile %f of the window, an eighth too long at most",
+    "is the %f quantile of the window, overestimated by at most an eighth",
     (q) => {
       const seed = 7;
       const random = new Random(seed);
       const latencies = Array.from({ length: 3 * WINDOW }, (_, i) => {
-        // The mean changes, so that the latencies of old requests would show.
+        // The mean rises over time, so latencies from outside the window would skew the result.
         return (1 + (i >> 10)) * -Math.log(1 - random.nextDouble()) * 20;
       });
       const budget = recorded({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
@@ -41,7 +41,7 @@ describe("the delay", () => {
     },
   );
 
-  test("follows the requests, also when it was asked before", () => {
+  test("adapts to new latencies, even after it has been computed", () => {
     const budget = recorded({ delayMaxMs: 1000 }, times(WINDOW, 10));
     expect(budget.getDelayMs()).toBeLessThan(12);
     for (const latencyMs of times(WINDOW, 100)) {
@@ -53,18 +53,18 @@ describe("the delay", () => {
     expect(budget.getDelayMs()).toBeLessThan(4);
   });
 
-  test("is delayMinMs at least, and absent beyond delayMaxMs", () => {
+  test("is at least delayMinMs, and undefined above delayMaxMs", () => {
     const options = { delayMinMs: 2, delayMaxMs: 50 };
     expect(recorded(options, times(200, 0)).getDelayMs()).toBe(2);
     expect(recorded(options, times(200, 0.2)).getDelayMs()).toBe(2);
     expect(recorded(options, times(200, 40)).getDelayMs()).toBeLessThan(46);
     expect(recorded(options, times(200, 51)).getDelayMs()).toBeUndefined();
-    // Three in two hundred are more than one in a hundred; one is not.
+    // Three slow requests in 200 exceed 1% and so move the 99th percentile; one does not.
     expect(recorded(options, [...times(197, 1), 900, 900, 900]).getDelayMs()).toBeUndefined();
     expect(recorded(options, [...times(199, 1), 900]).getDelayMs()).toBe(2);
   });
 
-  test("takes latencies of any length", () => {
+  test("accepts extremely large and small latencies", () => {
     const budget = recorded({ delayMaxMs: Number.MAX_VALUE }, times(200, Number.MAX_VALUE));
     expect(budget.getDelayMs()).toBeGreaterThan(1e7);
     for (const latencyMs of times(WINDOW, 1e-9)) budget.record(latencyMs);
@@ -72,8 +72,8 @@ describe("the delay", () => {
   });
 });
 
-describe("the budget", () => {
-  test.each([1, 5, 20, 100])("I1: at most %d hedges in a hundred requests", (sharePercentMax) => {
+describe("the hedge budget", () => {
+  test.each([1, 5, 20, 100])("allows at most %d hedges per 100 requests", (sharePercentMax) => {
     const random = new Random(sharePercentMax);
     const budget = new HedgeBudget({ sharePercentMax, delayMaxMs: 10 });
     let hedges = 0;
@@ -82,11 +82,11 @@ describe("the budget", () => {
       for (let tries = random.nextBelow(4); tries > 0; tries--) if (budget.tryHedge()) hedges++;
       expect(hedges * 100).toBeLessThanOrEqual(requests * sharePercentMax);
     }
-    // It can be used up, but for what is still saved.
+    // The entire budget can be used, except for up to ten hedges that are still saved.
     expect(hedges).toBeGreaterThanOrEqual(20 * sharePercentMax - 10);
   });
 
-  test("has nothing at the beginning, and saves up ten at most", () => {
+  test("starts empty, and accumulates at most ten hedges", () => {
     const budget = new HedgeBudget({ delayMaxMs: 10 });
     expect(budget.tryHedge()).toBe(false);
     for (const latencyMs of times(10_000, 1)) budget.record(latencyMs);
@@ -95,7 +95,7 @@ describe("the budget", () => {
   });
 });
 
-test("settings out of range are mistakes of the program", () => {
+test("out-of-range settings and latencies fail an assertion", () => {
   const wrong: Partial<HedgeOptions>[] = [
     { sharePercentMax: 0 },
     { sharePercentMax: 101 },
@@ -108,6 +108,8 @@ test("settings out of range are mistakes of the program", () => {
   for (const options of wrong) {
     expect(() => new HedgeBudget({ delayMaxMs: 10, ...options })).toThrow(AssertionError);
   }
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("no less than 0");
-  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(Number.NaN)).toThrow("no less than 0");
+  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("must not be negative");
+  expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(Number.NaN)).toThrow(
+    "must not be negative",
+  );
 });

@@ -43,7 +43,7 @@ const waiting = (hints: HintStore, target = "n2"): PendingHint[] =>
 const names = (found: readonly PendingHint[]): string[] =>
   found.map(({ key }) => Buffer.from(key).toString());
 
-test("the oldest comes first, also in the next run, and keeps its place", async () => {
+test("hints are listed oldest first, even after being stored again or a restart", async () => {
   const disk = new MemoryDisk();
   const first = await open(disk, { windowMs: 100 });
   for (const key of ["c", "a", "/b", "a"]) {
@@ -63,14 +63,14 @@ test("the oldest comes first, also in the next run, and keeps its place", async 
     pending: 3,
     bytes: bytesOf,
   });
-  // The window of each began when it was first kept.
+  // The window of each hint began when the hint was first stored.
   expect(hints.isOverdue("n2")).toBe(false);
   clock.now += 75;
   expect(hints.isOverdue("n2")).toBe(true);
   expect(waiting(hints).map(({ isOverdue }) => isOverdue)).toEqual([true, false, false]);
 });
 
-test("what is kept again while it is handed back stays", async () => {
+test("a hint that is stored again during its delivery is not removed", async () => {
   const disk = new MemoryDisk();
   const hints = await open(disk);
   await hints.add(hintOf("a"), 0, nothing);
@@ -87,7 +87,7 @@ test("what is kept again while it is handed back stays", async () => {
   expect(names(waiting(await open(disk))).sort()).toEqual(["a", "b"]);
 });
 
-test("a hint waits until what it is for is stored", async () => {
+test("a hint becomes pending only after its data has been stored", async () => {
   const hints = await open(new MemoryDisk());
   let store: (() => void) | undefined;
   const stored = new Promise<string>((resolve) => {
@@ -99,11 +99,11 @@ test("a hint waits until what it is for is stored", async () => {
   store!();
   expect(await keeping).toBe("stored");
   expect(names(waiting(hints))).toEqual(["a"]);
-  const failing = hints.add(hintOf("b"), 0, () => Promise.reject(new Error("no room")));
-  await expect(failing).rejects.toThrow("no room");
+  const failing = hints.add(hintOf("b"), 0, () => Promise.reject(new Error("no space left")));
+  await expect(failing).rejects.toThrow("no space left");
 });
 
-test("each node has bounds of its own", async () => {
+test("the count and byte limits apply to each target node separately", async () => {
   const hints = await open(new MemoryDisk(), { countMax: 2, bytesMax: 100 });
   const keep = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
     const isIn = hints.admits(hintOf(key, target), copyBytes);
@@ -125,7 +125,7 @@ test("each node has bounds of its own", async () => {
   expect(hints.takeEvents()).toEqual([]);
 });
 
-test("accounts add up, and limits are numbers", () => {
+test("hint counters can be summed, and a negative limit is rejected", () => {
   const one: HintCounters = {
     ...ZERO_HINT_COUNTERS,
     stored: 2,
@@ -141,17 +141,17 @@ test("accounts add up, and limits are numbers", () => {
     bytes: 10,
   });
   expect(() => resolveHintLimits({ countMax: -1 })).toThrow(
-    "countMax is -1: give an integer from 0",
+    "countMax must be a non-negative integer, got -1",
   );
 });
 
-test("any name is that of one hint, or refused", () => {
+test("a fuzzed hint name is either rejected or re-encodes to the same bytes", () => {
   fuzz({
     samples: [hintOf("key"), hintOf("", "n12")].map((hint) => encodeHintName(hint)),
     refusals: ["CLUSTER_MESSAGE"],
     takes(input) {
       const again = encodeHintName(decodeHintName(input));
-      if (Buffer.compare(again, input) !== 0) throw new Error("two names of one hint");
+      if (Buffer.compare(again, input) !== 0) throw new Error("one hint has two encodings");
       return true;
     },
   });

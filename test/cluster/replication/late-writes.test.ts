@@ -1,4 +1,4 @@
-// Writes of clients that come late, or again, through real nodes: none is done twice.
+// Delayed and retried client writes, on full cluster nodes. No write may be applied twice.
 
 import { expect, it } from "vitest";
 import { SLOTS } from "../../../cluster/replication/request-table.ts";
@@ -10,8 +10,8 @@ import { bytes, inCluster, texts } from "./small-cluster.ts";
 const LINEARIZABLE = { keyspace: { conflicts: "linearizable" } } as const;
 
 it.each([
-  ["is known however many writes came since", 1, 1100],
-  ["is not done when its client was forgotten: nobody knows whether it was", 300, 300],
+  ["is recognised after any number of later writes", 1, 1100],
+  ["is not applied once its client was evicted, and its outcome is unknown", 300, 300],
 ])("a retry %s", async (_, clients, writes) => {
   await inCluster(LINEARIZABLE, async (cluster) => {
     const [at, other] = cluster.primariesOf("k");
@@ -41,7 +41,7 @@ it.each([
   });
 });
 
-it("a datagram that comes again, or far behind later ones, is not done", async () => {
+it("a duplicated datagram, or one far behind later ones, is not applied", async () => {
   await inCluster(LINEARIZABLE, async (cluster) => {
     const at = cluster.primariesOf("k")[0]!;
     const { network } = cluster.world;
@@ -53,7 +53,7 @@ it("a datagram that comes again, or far behind later ones, is not done", async (
         epoch: 0,
         keyspace: "data",
         timeoutMs: 500,
-        // An id of its own each time: registers would know the request.
+        // Each message has a new request ID; otherwise the register would detect the duplicate.
         key: bytes("k"),
         value: bytes(value),
         id: { client: 5, number: answered.length },
@@ -78,7 +78,7 @@ it("a datagram that comes again, or far behind later ones, is not done", async (
     expect(await send("clientX", 90_000, "c")).toEqual(["c"]);
     expect(await send("clientX", 3, "again")).toEqual(["c"]);
     expect(await send("clientX", 4, "late")).toEqual(["c"]);
-    // The client is who it says that it is, wherever it sends from.
+    // A client is identified by the ID in the request, not by the sender's address.
     expect(await send("clientY", 90_000, "again")).toEqual(["c"]);
     expect(await send("clientY", 89_999, "d")).toEqual(["d"]);
     expect(answered).toHaveLength(4);

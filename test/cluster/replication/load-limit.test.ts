@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { LoadLimit } from "../../../cluster/replication/request-table.ts";
 
-test("as many as the limit may be inside, and the others are counted", () => {
+test("admits requests up to the limit, and counts the rejected ones", () => {
   const limit = new LoadLimit(2);
   expect([limit.tryEnter(), limit.tryEnter(), limit.tryEnter(), limit.tryEnter()]).toEqual([
     true,
@@ -16,21 +16,21 @@ test("as many as the limit may be inside, and the others are counted", () => {
   expect([limit.active, limit.refused]).toEqual([2, 2]);
 });
 
-test("nobody leaves who has not entered", () => {
+test("leave() without a matching tryEnter() fails an assertion", () => {
   const limit = new LoadLimit(1);
-  expect(() => limit.leave()).toThrow("only who has entered leaves");
+  expect(() => limit.leave()).toThrow("leave() was called without a matching tryEnter()");
   limit.tryEnter();
   limit.tryEnter();
   limit.leave();
-  expect(() => limit.leave()).toThrow("only who has entered leaves");
+  expect(() => limit.leave()).toThrow("leave() was called without a matching tryEnter()");
   expect([limit.active, limit.refused]).toEqual([0, 1]);
 });
 
-test("a limit is an integer from 1", () => {
+test("the limit must be a positive integer", () => {
   for (const max of [0, -1, 1.5, Number.NaN]) expect(() => new LoadLimit(max)).toThrow("integer");
 });
 
-test("when even the quickest has waited for too long fewer are let in, and more by and by", () => {
+test("the limit drops while even the shortest queue delay is too long, then recovers", () => {
   const limit = new LoadLimit(1000);
   const fill = (): number => {
     while (limit.tryEnter());
@@ -45,14 +45,14 @@ test("when even the quickest has waited for too long fewer are let in, and more 
   };
   pass(50, 0);
   expect(fill()).toBe(1000);
-  // A crowd that passes: somebody was quick.
+  // A temporary burst does not lower the limit, because one request had a short delay.
   pass(50, 5000, 10, 5000);
   pass(0, 300);
   expect(fill()).toBe(1000);
   pass(100);
   pass(0, 250);
   expect(fill()).toBe(800);
-  // What was let in before is still there for a while.
+  // Requests admitted under the old limit are still queued, so the limit does not drop again yet.
   pass(500, 400);
   expect(fill()).toBe(800);
   pass(200);

@@ -1,4 +1,5 @@
-// What requests come to on keyspaces, by the arithmetic of Cassandra's levels and Riak's numbers.
+// The quorum requirement that each consistency level (as in Cassandra) or count (as in Riak)
+// yields.
 
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
@@ -19,7 +20,7 @@ const ring = ringOf(nodes, [...ids, ids[0]!]);
 const alone = new Topology(ring, keyspaceOf({ a: 1 }));
 const two = new Topology(ring, keyspaceOf({ a: 2, b: 0 }));
 const three = new Topology(ring, keyspaceOf({ a: 3 }));
-/** Two data centres. */
+/** Replicas in two data centres. */
 const wide = new Topology(ring, keyspaceOf({ a: 3, b: 2 }));
 
 interface Asked {
@@ -39,7 +40,7 @@ function ask(topology: Topology, consistency: Consistency, asked: Asked = {}) {
   });
 }
 
-describe("levels without pending nodes", () => {
+describe("the requirement of each level, without pending nodes", () => {
   const a = (count: number) => need(0, 0, [{ dc: "a", nodes: count }]);
   const each = need(0, 0, [
     { dc: "a", nodes: 2 },
@@ -72,19 +73,19 @@ describe("levels without pending nodes", () => {
     expect(ask(topology, { level }, { operation: "read" })).toEqual(expected);
   });
 
-  test("local ones are of the coordinator's data centre", () => {
+  test("LOCAL levels count in the coordinator's data centre", () => {
     const inB = ask(wide, { level: "LOCAL_QUORUM" }, { localDc: "b" });
     expect(inB).toEqual(need(0, 0, [{ dc: "b", nodes: 2 }]));
     expect(ask(wide, { level: "LOCAL_QUORUM" })).toEqual(a(2));
   });
 
-  test("nothing asked is QUORUM", () => {
+  test("the default level is QUORUM", () => {
     expect(ask(wide, {})).toEqual(need(3));
     expect(ask(wide, { primaries: 2 })).toEqual(need(3, 2));
   });
 });
 
-test("numbers are taken as they are, and both must be met", () => {
+test("explicit counts of nodes and primaries are used as given, and both must be met", () => {
   expect(ask(three, { count: 1 })).toEqual(need(1));
   expect(ask(three, { count: 3, primaries: 0 })).toEqual(need(3));
   expect(ask(three, { count: 1, primaries: 3 })).toEqual(need(1, 3));
@@ -96,13 +97,13 @@ test("numbers are taken as they are, and both must be met", () => {
 describe("pending nodes", () => {
   const coming = [pending("x", "a"), pending("y", "b"), pending("z", "a")];
 
-  test("raise writes in their scope, never primaries, and ANY stays", () => {
+  test("raise the node count of writes, but not PW or level ANY", () => {
     const raised = (consistency: Consistency) => ask(wide, consistency, { pending: coming });
     expect(raised({ level: "ONE" })).toEqual(need(4));
     expect(raised({ level: "QUORUM" })).toEqual(need(6));
     expect(raised({ level: "ALL" })).toEqual(need(8));
     expect(raised({ count: 2, primaries: 2 })).toEqual(need(5, 2));
-    // Two of the coming ring, whoever they are, when three are not on both.
+    // PW 2 must also hold on the next ring, so the three pending nodes are added to 2, not to 1.
     expect(raised({ count: 1, primaries: 2 })).toEqual(need(5, 2));
     expect(raised({ level: "ANY" })).toEqual(need(0));
     expect(raised({ level: "LOCAL_ONE" })).toEqual(need(0, 0, [{ dc: "a", nodes: 3 }]));
@@ -115,7 +116,7 @@ describe("pending nodes", () => {
     );
   });
 
-  test("never raise reads, nor what is asked without them", () => {
+  test("do not affect reads, or later writes without pending nodes", () => {
     for (const level of LEVELS.filter((one) => one !== "ANY")) {
       const plain = ask(wide, { level }, { operation: "read" });
       expect(ask(wide, { level }, { operation: "read", pending: coming })).toEqual(plain);
@@ -124,38 +125,58 @@ describe("pending nodes", () => {
   });
 });
 
-test("plain levels and counts are the same object each time", () => {
+test("a plain level or count always returns the same cached object", () => {
   for (const consistency of [{}, { level: "QUORUM" }, { level: "EACH_QUORUM" }, { count: 2 }]) {
     const first = ask(wide, consistency as Consistency);
     expect(ask(wide, consistency as Consistency, { operation: "read" })).toBe(first);
   }
 });
 
-describe("what cannot be met is refused with a cure", () => {
+describe("an impossible requirement is rejected with advice", () => {
   const read = { operation: "read" } as const;
   test.each<[Topology, Consistency, Asked, string]>([
-    [three, { count: 4 }, {}, 'W 4 is over N 3 of keyspace "users": give an integer from 1 to 3'],
-    [three, { count: 4 }, read, "R 4 is over N 3"],
-    [three, { count: 0 }, {}, "W 0 is no count of the 3 replicas"],
-    [three, { count: -1 }, read, "R -1 is no count"],
-    [three, { count: 1.5 }, {}, "W 1.5 is no count"],
-    [three, { count: Number.NaN }, {}, "W NaN is no count"],
-    [three, { primaries: 4 }, {}, "PW 4 is over N 3 of keyspace"],
-    [three, { primaries: -1 }, read, "PR -1 is no count of the 3 replicas"],
-    [three, { count: 1, primaries: 1.5 }, {}, "give an integer from 0 to 3"],
-    [two, { level: "THREE" }, {}, "level THREE asks for 3 replicas, and N is 2 in keyspace"],
-    [alone, { level: "TWO" }, read, "level TWO asks for 2 replicas, and N is 1"],
-    [wide, { level: "LOCAL_ONE" }, { localDc: "c" }, 'level LOCAL_ONE in data centre "c", where'],
-    [two, { level: "LOCAL_QUORUM" }, { localDc: "b" }, "has no replicas: ask a node of a, or"],
-    [three, { level: "ANY" }, read, "level ANY is for writes alone: a read needs ONE at least"],
-    [three, { level: "SOME" as Level }, {}, 'there is no level "SOME": give one of ANY, ONE'],
-    [three, { level: "ONE", count: 2 }, {}, "level ONE and W 2 together: give one of them"],
+    [three, { count: 4 }, {}, 'W 4 exceeds N 3 of keyspace "users": use an integer from 1 to 3'],
+    [three, { count: 4 }, read, "R 4 exceeds N 3"],
+    [three, { count: 0 }, {}, "W 0 is not a valid count for the 3 replicas"],
+    [three, { count: -1 }, read, "R -1 is not a valid count"],
+    [three, { count: 1.5 }, {}, "W 1.5 is not a valid count"],
+    [three, { count: Number.NaN }, {}, "W NaN is not a valid count"],
+    [three, { primaries: 4 }, {}, "PW 4 exceeds N 3 of keyspace"],
+    [three, { primaries: -1 }, read, "PR -1 is not a valid count for the 3 replicas"],
+    [three, { count: 1, primaries: 1.5 }, {}, "use an integer from 0 to 3"],
+    [two, { level: "THREE" }, {}, "level THREE requires 3 replicas, but N is 2 in keyspace"],
+    [alone, { level: "TWO" }, read, "level TWO requires 2 replicas, but N is 1"],
+    [
+      wide,
+      { level: "LOCAL_ONE" },
+      { localDc: "c" },
+      'level LOCAL_ONE cannot be met in data centre "c", where',
+    ],
+    [
+      two,
+      { level: "LOCAL_QUORUM" },
+      { localDc: "b" },
+      "has no replicas: connect to a node in a, or",
+    ],
+    [
+      three,
+      { level: "ANY" },
+      read,
+      "level ANY is valid only for writes; use ONE or higher for a read",
+    ],
+    [three, { level: "SOME" as Level }, {}, 'unknown level "SOME"; use one of ANY, ONE'],
+    [
+      three,
+      { level: "ONE", count: 2 },
+      {},
+      "level ONE cannot be combined with W 2; use only one of them",
+    ],
   ])("%o %o %o", (topology, consistency, asked, message) => {
-    // Twice: what is remembered must not be what was refused.
+    // Call twice, to check that a rejected requirement is not cached.
     for (let i = 0; i < 2; i++) {
       try {
         ask(topology, consistency, asked);
-        expect.unreachable("it was taken");
+        expect.unreachable("the requirement was accepted");
       } catch (error) {
         expect(error).toBeInstanceOf(ClusterError);
         expect((error as ClusterError).code).toBe("CLUSTER_SETTINGS");
@@ -164,10 +185,10 @@ describe("what cannot be met is refused with a cure", () => {
     }
   });
 
-  test("a keyspace that is not that of the topology is a mistake of the program", () => {
+  test("a topology of a different keyspace fails an assertion", () => {
     const of = { localDc: "a", operation: "read", pending: [] } as const;
     expect(() =>
       computeQuorumRequirement({}, { ...of, topology: two, keyspace: three.keyspace }),
-    ).toThrow("the keyspace's own topology");
+    ).toThrow("the topology must belong to the keyspace");
   });
 });

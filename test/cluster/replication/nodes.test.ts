@@ -1,4 +1,4 @@
-// Hints among whole nodes, step by step.
+// Hinted handoff on full cluster nodes, step by step.
 
 import { describe, expect, it } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -22,14 +22,14 @@ import { bytes, inCluster, type SmallCluster, texts } from "./small-cluster.ts";
 const sloppy = { keyspace: { quorum: "sloppy" } } as const;
 const ALL = { consistency: { level: "ALL" } } as const;
 
-/** The sum over all nodes. */
+/** Sums the hint counters of all nodes. */
 function accountOf({ nodes }: SmallCluster): HintCounters {
   return [...nodes.values()]
     .map((node) => node.stats().hints)
     .reduce(addHintCounters, ZERO_HINT_COUNTERS);
 }
 
-/** Keys that the node is a replica of. */
+/** Returns `count` keys for which the node is a primary. */
 function keysOf(cluster: SmallCluster, node: string, count: number): string[] {
   const keys: string[] = [];
   for (let i = 0; keys.length < count; i++) {
@@ -43,7 +43,7 @@ async function putAll(cluster: SmallCluster, keys: readonly string[]): Promise<v
   for (const key of keys) await client.put("data", bytes(key), bytes(`of ${key}`), ALL);
 }
 
-/** Those of which the node has the value. */
+/** Returns those of `keys` whose value the node holds. */
 async function heldOf(cluster: SmallCluster, node: string, keys: readonly string[]) {
   const held: string[] = [];
   for (const key of keys) {
@@ -53,7 +53,7 @@ async function heldOf(cluster: SmallCluster, node: string, keys: readonly string
 }
 
 describe("hints", () => {
-  it("gh_riak_core_154: go on being handed back after a restart of who keeps them", async () => {
+  it("gh_riak_core_154: are still delivered after the nodes that hold them restart", async () => {
     const events: HintsEvent[] = [];
     const onEvent = (event: NodeEvent): void => {
       if (event.kind === "hints") events.push(event);
@@ -81,7 +81,7 @@ describe("hints", () => {
     });
   });
 
-  it("come back in the order in which they were kept", async () => {
+  it("are delivered in the order in which they were stored", async () => {
     await inCluster({ ...sloppy, upkeepBytesPerSecond: 1500 }, async (cluster) => {
       const keys = keysOf(cluster, "n1", 60);
       cluster.believe("n1", false);
@@ -90,12 +90,12 @@ describe("hints", () => {
       await cluster.sleep(500);
       const held = await heldOf(cluster, "n1", keys);
       expect(held.length).toBeGreaterThan(5);
-      // Two nodes keep them, each in its own order.
+      // Two nodes hold the hints, and each delivers its own in order.
       expect(keys.indexOf(held.at(-1)!)).toBeLessThan(held.length + 30);
     });
   });
 
-  it("are refused over a bound, which counts as a failure of who would stand in", async () => {
+  it("are rejected over the limit, which counts as a failed write on the fallback", async () => {
     const refusals: HintsEvent[] = [];
     const onEvent = (event: NodeEvent): void => {
       if (event.kind === "hints" && event.refused > 0) refusals.push(event);
@@ -112,17 +112,17 @@ describe("hints", () => {
           refused++;
         });
       }
-      // Those for who was just not faster than the refusal go back at once.
+      // Hints stored for replicas that were merely slower than the rejection are delivered at once.
       await cluster.sleep(1500);
       const { pending, refused: counted } = accountOf(cluster);
       expect(pending).toBeLessThanOrEqual(3 * 4);
       expect(refused).toBeGreaterThanOrEqual(20 - pending);
       expect(counted).toBeGreaterThanOrEqual(refused);
-      // What is kept already may be kept again.
+      // A hint that is already stored can be replaced, even at the limit.
       const [first] = keys;
       await client.put("data", bytes(first!), bytes("b"), ALL);
       expect(accountOf(cluster)).toMatchObject({ superseded: 1, pending });
-      // Two of three are enough, and need nobody to stand in.
+      // A quorum of two primaries is enough, so this write does not depend on a fallback.
       await client.put("data", bytes(keys.at(-1)!), bytes("b"));
       await cluster.sleep(1500);
       expect(refusals.reduce((sum, event) => sum + event.refused, 0)).toBe(
@@ -132,14 +132,14 @@ describe("hints", () => {
     });
   });
 
-  it("bring no value back that was deleted while they waited", async () => {
+  it("do not resurrect a value that was deleted while they were pending", async () => {
     await inCluster(sloppy, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.believe(first!, false);
       const client = cluster.client();
       const { answeredBy } = await client.put("data", bytes("k"), bytes("a"), ALL);
       const keeper = answeredBy.fallbacks[0]!;
-      // The keeper is away while the primary is back, and sees the delete.
+      // The holder of the hint is down while the primary returns and receives the delete.
       cluster.world.machines.get(keeper)!.losePower();
       cluster.believe(keeper, false);
       cluster.believe(first!, true);
@@ -155,7 +155,7 @@ describe("hints", () => {
     });
   });
 
-  it("leave no copy behind on who does not own the key", async () => {
+  it("leave no copy on the fallback node after delivery", async () => {
     await inCluster(sloppy, async (cluster) => {
       const keys = keysOf(cluster, "n1", 30);
       cluster.believe("n1", false);
@@ -166,7 +166,7 @@ describe("hints", () => {
         const own = keys.filter((key) => cluster.primariesOf(key).includes(id));
         expect(await heldOf(cluster, id, keys), id).toEqual(own);
       }
-      // A later write there is an event of its own.
+      // A later write on the fallback node gets a new version, and becomes a sibling.
       const [key] = keys;
       const [first, second, third] = cluster.primariesOf(key!);
       const [other] = cluster.othersOf(key!);
@@ -178,17 +178,17 @@ describe("hints", () => {
     });
   });
 
-  it("go to the other owners after the window, and from there to the target", async () => {
+  it("go to the other owners when they expire, and reach the target from there", async () => {
     const antiEntropy = { intervalMs: 600_000, confirmMs: 100 };
     const options = { ...sloppy, antiEntropy, hints: { windowMs: 3000 } };
     await inCluster(options, async (cluster) => {
       const [first, second, third] = cluster.primariesOf("k");
       for (const node of [first!, second!, third!]) cluster.believe(node, false);
       cluster.silence(first!, true);
-      // Only stand-ins have it.
+      // Only fallback nodes have the value.
       await cluster.client().put("data", bytes("k"), bytes("a"));
       await cluster.sleep(5000);
-      // Nobody who owns it could take it.
+      // All owners are down, so the expired hints cannot be handed to any of them.
       expect(accountOf(cluster)).toMatchObject({ pending: 3, expired: 0 });
       for (const node of cluster.primariesOf("k").slice(1)) cluster.believe(node, true);
       await cluster.sleep(2000);
@@ -204,7 +204,7 @@ describe("hints", () => {
     });
   });
 
-  it("for a node that left the ring go to who owns the key now", async () => {
+  it("for a node that left the ring are delivered to the key's current owners", async () => {
     const options = { ...sloppy, antiEntropy: { intervalMs: 600_000, confirmMs: 100 } };
     await inCluster(options, async (cluster) => {
       const [key] = keysOf(cluster, "n5", 1);

@@ -1,6 +1,8 @@
-// Who has answered and whether it suffices: the tables of riak_kv_put_core and riak_kv_get_core,
-// with `dw` and `r` as nodes, `pw` and `pr` as primaries; Cassandra's counts per data centre; and
-// random requests against a count that tries every way in which they can go on.
+// Tests whether the responses so far meet a quorum, with three sets of cases:
+//  - the tables of riak_kv_put_core and riak_kv_get_core, where Riak's `w`, `dw` and `r` count
+//    nodes, and `pw` and `pr` count primaries;
+//  - Cassandra's counts per data centre;
+//  - random requests, compared with a brute-force model.
 
 import { describe, expect, test } from "vitest";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
@@ -10,11 +12,12 @@ import { fallback, need, pending, primary } from "./contacts.ts";
 
 const RUNS = process.env.RINGBENCH_NIGHTLY === "1" ? 20_000 : 1500;
 
+/** In these names, P is the number of primaries and F the number of fallbacks. */
 const P3 = [primary("n1"), primary("n2"), primary("n3")];
 const P2F1 = [primary("n1"), primary("n2"), fallback("n3")];
 const P1F2 = [primary("n1"), fallback("n2"), fallback("n3")];
 
-/** By contact: + for a success, - for a failure, . for none yet. */
+/** `results` has one character per contact: + for success, - for failure, . for no response yet. */
 function counted(
   of: QuorumRequirement,
   contacts: readonly Contact[],
@@ -28,57 +31,57 @@ function counted(
   return count;
 }
 
-describe("the tables of Riak", () => {
+describe("the quorum state in Riak's test cases", () => {
   test.each<[string, QuorumRequirement, readonly Contact[], string, QuorumState, string]>([
     ["w 3, 1 answered", need(3), P3, "+..", "waiting", "1 of 3 nodes"],
     ["w 3, 2 answered", need(3), P3, "++.", "waiting", "2 of 3 nodes"],
     ["w 3, 3 answered", need(3), P3, "+++", "met", ""],
     ["dw 3, 2 answered", need(3), P3, "++.", "waiting", "2 of 3 nodes"],
-    ["dw 3, 2 and a failure", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
+    ["dw 3, 2 ok, 1 failed", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
     ["pw 3, 1 answered", need(1, 3), P3, "+..", "waiting", "1 of 3 primaries"],
     ["pw 3, 2 answered", need(1, 3), P3, "++.", "waiting", "2 of 3 primaries"],
     ["pw 3, 3 answered", need(1, 3), P3, "+++", "met", ""],
-    ["pw 3, 2 and a failure", need(1, 3), P3, "++-", "impossible", "2 of 3 primaries"],
-    ["pw 3 can never be", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
-    ["pw 3 of 1 primary", need(3, 3), P1F2, "+++", "impossible", "1 of 3 primaries"],
+    ["pw 3, 2 ok, 1 failed", need(1, 3), P3, "++-", "impossible", "2 of 3 primaries"],
+    ["pw 3, 2 primaries", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
+    ["pw 3, 1 primary", need(3, 3), P1F2, "+++", "impossible", "1 of 3 primaries"],
     ["both unmet, pw = dw", need(3, 3), P3, "++-", "impossible", "2 of 3 primaries"],
     ["both unmet, pw > dw", need(2, 3), P3, "+--", "impossible", "1 of 3 primaries"],
     ["both unmet, pw < dw", need(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
     ["pw met, dw unmet", need(3, 2), P3, "++-", "impossible", "2 of 3 nodes"],
     ["dw met, pw < dw unmet", need(2, 1), P1F2, "-++", "impossible", "0 of 1 primaries"],
     ["fallbacks count for dw", need(2), P1F2, "-++", "met", ""],
-    ["r 3, 2 and a failure", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
-    ["r 1 of 3 failures", need(1), P3, "---", "impossible", "0 of 1 nodes"],
-    ["r 2 with a failure", need(2), P3, "+-.", "waiting", "1 of 2 nodes"],
-    ["r 2 with two failures", need(2), P3, "--.", "impossible", "0 of 2 nodes"],
-    ["pr 3 of 2 primaries", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
+    ["r 3, 2 ok, 1 failed", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
+    ["r 1, all 3 failed", need(1), P3, "---", "impossible", "0 of 1 nodes"],
+    ["r 2, 1 ok, 1 failed", need(2), P3, "+-.", "waiting", "1 of 2 nodes"],
+    ["r 2, 2 failed", need(2), P3, "--.", "impossible", "0 of 2 nodes"],
+    ["pr 3, 2 primaries", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
     ["pr = r both unmet", need(3, 3), P3, "+-.", "impossible", "1 of 3 primaries"],
     ["pr < r both unmet", need(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
     ["one dropped, pr 3 waits", need(2, 3), P3, "++.", "waiting", "2 of 3 primaries"],
     ["one dropped, quorum is met", need(2), P3, "++.", "met", ""],
     ["two dropped, quorum waits", need(2), P3, "+..", "waiting", "1 of 2 nodes"],
-    ["nothing is needed", need(0), P3, "...", "met", ""],
-    ["too few are there", need(3), P3.slice(1), "..", "impossible", "0 of 3 nodes"],
+    ["no response required", need(0), P3, "...", "met", ""],
+    ["too few contacts", need(3), P3.slice(1), "..", "impossible", "0 of 3 nodes"],
   ])("%s", (_, of, contacts, verdicts, state, shortfall) => {
     const count = counted(of, contacts, verdicts);
     expect(count.state).toBe(state);
     expect(count.describeShortfall()).toBe(shortfall);
   });
 
-  // The list has node 3 twice: three answers are of two nodes, or of one.
+  // Node 3 is listed twice, so several responses may come from the same node.
   const diverse = [primary("n1"), primary("n2"), fallback("n3"), fallback("n3")];
   test.each([
     ["1", 1, "+..."],
     ["1 and 3", 2, "+.+."],
     ["3 and 3", 1, "..++"],
     ["1, 3 and 3", 2, "+.++"],
-    ["all", 3, "++++"],
-  ])("answers of %s are of so many nodes: %i", (_, different, verdicts) => {
+    ["1, 2, 3 and 3", 3, "++++"],
+  ])("responses from node %s count as %i distinct nodes", (_, different, verdicts) => {
     expect(counted(need(different), diverse, verdicts).state).toBe("met");
     expect(counted(need(different + 1), diverse, verdicts).state).not.toBe("met");
   });
 
-  test("confirmations by too few nodes are told", () => {
+  test("repeated responses from one node are reported as a shortfall", () => {
     const twice = [primary("n1"), primary("n1"), primary("n1")];
     const count = counted(need(2), twice, "+++");
     expect([count.state, count.describeShortfall()]).toEqual(["impossible", "1 of 2 nodes"]);
@@ -86,7 +89,7 @@ describe("the tables of Riak", () => {
   });
 });
 
-describe("data centres", () => {
+describe("a quorum per data centre", () => {
   const each = need(0, 0, [
     { dc: "a", nodes: 2 },
     { dc: "b", nodes: 2 },
@@ -101,24 +104,24 @@ describe("data centres", () => {
     ["+++--.", "impossible", "b: 0 of 2 nodes"],
     ["+++-++", "met", ""],
     ["--....", "impossible", "a: 0 of 2 nodes, b: 0 of 2 nodes"],
-  ])("each counts its own: %s", (verdicts, state, shortfall) => {
+  ])("is counted separately in each data centre: %s", (verdicts, state, shortfall) => {
     const count = counted(each, contacts, verdicts);
     expect([count.state, count.describeShortfall()]).toEqual([state, shortfall]);
   });
 
-  test("an answer names the data centres that it came from", () => {
+  test("reports the data centres that responded", () => {
     expect(counted(each, contacts, "+++++.").answeredBy().dcs).toEqual(["a", "b"]);
     expect(counted(each, contacts, "...++.").answeredBy().dcs).toEqual(["b"]);
   });
 
-  test("the local one waits for nobody else", () => {
+  test("does not wait for other data centres if only the local one is required", () => {
     const local = need(0, 0, [{ dc: "b", nodes: 2 }]);
     expect(counted(local, contacts, "+++...").state).toBe("waiting");
     expect(counted(local, contacts, "---++.").state).toBe("met");
   });
 });
 
-test("pending nodes count, but are neither primaries nor fallbacks", () => {
+test("pending nodes count towards the total, but not as primaries or fallbacks", () => {
   const contacts = [...P3, pending("n4")];
   expect(counted(need(3), contacts, "++.+").state).toBe("met");
   expect(counted(need(3), contacts, "++..").state).toBe("waiting");
@@ -128,7 +131,7 @@ test("pending nodes count, but are neither primaries nor fallbacks", () => {
   expect(mixed.answeredBy()).toMatchObject({ primaries: ["n1"], fallbacks: ["n3"] });
 });
 
-test("I1: the first verdict of a contact stands, and counts once", () => {
+test("only the first result of each contact counts", () => {
   const count = new QuorumCount(need(2), P3);
   for (const verdict of ["succeed", "succeed", "fail"] as const) count[verdict](0);
   expect([count.state, count.hasSucceeded(0), count.hasFailed(0)]).toEqual([
@@ -149,7 +152,7 @@ test("I1: the first verdict of a contact stands, and counts once", () => {
   expect(() => count.fail(-1)).toThrow("I1");
 });
 
-test("another contact may make possible what was not", () => {
+test("adding a contact can make an impossible quorum possible again", () => {
   const count = counted(need(2), P3, "+--");
   expect(count.state).toBe("impossible");
   expect(count.isSettled).toBe(true);
@@ -161,17 +164,17 @@ test("another contact may make possible what was not", () => {
   expect(P3).toHaveLength(3);
 });
 
-test("thirty-two contacts are taken, and no more", () => {
+test("at most 32 contacts are supported", () => {
   const contacts = Array.from({ length: 32 }, (_, i) => primary(`n${i}`));
   const count = counted(need(32), contacts, "+".repeat(31));
   expect([count.state, count.isSettled]).toEqual(["waiting", false]);
-  expect(() => count.add(primary("n32"))).toThrow("a request asks at most 32");
+  expect(() => count.add(primary("n32"))).toThrow("at most 32 contacts are supported");
   count.succeed(31);
   expect([count.state, count.isSettled, count.hasSucceeded(31)]).toEqual(["met", true, true]);
   expect(() => new QuorumCount(need(1), [...contacts, primary("n32")])).toThrow("at most 32");
 });
 
-/** Sets of nodes instead of bits. */
+/** The reference model, which uses sets of nodes instead of bit masks. */
 function isMet(of: QuorumRequirement, succeeded: readonly Contact[]): boolean {
   const different = (contacts: readonly Contact[]) =>
     new Set(contacts.map(({ node }) => node)).size;
@@ -182,7 +185,7 @@ function isMet(of: QuorumRequirement, succeeded: readonly Contact[]): boolean {
   );
 }
 
-/** Whether any set of those still to answer would do. */
+/** Whether the requirement can be met if some subset of the outstanding contacts succeeds. */
 function canBeMet(
   of: QuorumRequirement,
   succeeded: readonly Contact[],
@@ -212,7 +215,7 @@ describe("random requests", () => {
     );
   }
 
-  test("are judged as by trying everything", () => {
+  test("have the same state as a brute-force model", () => {
     const seen = new Map<QuorumState, number>();
     for (let seed = 0; seed < RUNS; seed++) {
       const random = new Random(seed);

@@ -7,7 +7,7 @@ import { bytes, inCluster, type SmallCluster, texts } from "./small-cluster.ts";
 const ALL = { consistency: { level: "ALL" } } as const;
 const QUORUM = { consistency: { level: "QUORUM" } } as const;
 
-/** Leaves the key with "old" on one replica and "new", which has seen it, on the two others. */
+/** Leaves "old" on the third primary, and overwrites it with "new" on the other two. */
 async function leaveBehind(cluster: SmallCluster, key: string): Promise<readonly string[]> {
   const primaries = cluster.primariesOf(key);
   const [first, , third] = primaries;
@@ -16,12 +16,12 @@ async function leaveBehind(cluster: SmallCluster, key: string): Promise<readonly
   const { context } = await client.get("data", bytes(key), QUORUM);
   cluster.silence(third!, true);
   await client.put("data", bytes(key), bytes("new"), { ...QUORUM, context: context! });
-  // No hint brings it there: who would send one is asked to forget it by a new disk below.
+  // The third primary stays cut off, so no hint can be delivered to it yet.
   return primaries;
 }
 
 describe("a read", () => {
-  it("of a key that was never written is empty, without a context", async () => {
+  it("of a key that was never written returns no values and no context", async () => {
     await inCluster({}, async (cluster) => {
       const found = await cluster.client().get("data", bytes("nothing"), QUORUM);
       expect(found).toMatchObject({ values: [], context: undefined });
@@ -30,12 +30,12 @@ describe("a read", () => {
   });
 
   it.each(["background", "blocking"] as const)(
-    "that finds replicas apart answers with the newest, and repairs (%s)",
+    "that finds a stale replica returns the newest value, and repairs it (%s)",
     async (repair) => {
       await inCluster({}, async (cluster) => {
         const [first, second, third] = await leaveBehind(cluster, "k");
         cluster.silence(third!, false);
-        // Hints wait for a look: the read comes first.
+        // Hints are delivered only at the next poll, so the read comes first.
         cluster.believe(third!, false);
         cluster.believe(third!, true);
         cluster.silence(second!, true);
@@ -51,7 +51,7 @@ describe("a read", () => {
     },
   );
 
-  it("asks one for versions, others for digests, and just R of them with fan-out r", async () => {
+  it("contacts all replicas with fan-out all, and only R of them with fan-out r", async () => {
     await inCluster({}, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       const client = cluster.client({ at: first! });
@@ -63,7 +63,7 @@ describe("a read", () => {
       const all = { fanOut: "all", repair: "off" } as const;
       await client.get("data", bytes("k"), { ...QUORUM, mode: all });
       await cluster.sleep(100);
-      // Two are asked, two answer; the coordinator reads its own.
+      // Two requests and two responses; the coordinator reads its own replica locally.
       expect(cluster.sent - before).toBe(4);
       const few = { fanOut: "r", repair: "off" } as const;
       await client.get("data", bytes("k"), { ...QUORUM, mode: few });
@@ -72,7 +72,7 @@ describe("a read", () => {
     });
   });
 
-  it("with fan-out r goes to another replica when one cannot read", async () => {
+  it("with fan-out r and no hedging times out if a chosen replica has stopped", async () => {
     await inCluster({}, async (cluster) => {
       const [first, second] = cluster.primariesOf("k");
       const client = cluster.client({ at: first! });
@@ -84,7 +84,7 @@ describe("a read", () => {
     });
   });
 
-  it("PR counts primaries, and ALL waits for everybody", async () => {
+  it("at level ALL counts fallback nodes, but PR counts only primaries", async () => {
     await inCluster({ keyspace: { quorum: "sloppy" } }, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.believe(first!, false);
@@ -100,7 +100,7 @@ describe("a read", () => {
     });
   });
 
-  it("of many keys answers each for itself", async () => {
+  it("of many keys returns a separate result or error for each key", async () => {
     await inCluster({ nodes: { dc1: 6 } }, async (cluster) => {
       const client = cluster.client();
       const keys = ["a", "b", "c", "d", "e", "f"];
@@ -120,7 +120,7 @@ describe("a read", () => {
 describe("a scan", () => {
   const keys = Array.from({ length: 120 }, (_, i) => `key${String(i).padStart(3, "0")}`);
 
-  it("goes over all keys in order, page after page, without what was deleted", async () => {
+  it("returns all keys in order, page by page, and skips deleted keys", async () => {
     await inCluster({ engine: "lsm" }, async (cluster) => {
       const client = cluster.client();
       for (const key of keys) await client.put("data", bytes(key), bytes(`of ${key}`));
@@ -146,7 +146,7 @@ describe("a scan", () => {
     });
   });
 
-  it("asks R nodes if these have all keys, and each node prefers another", async () => {
+  it("contacts only R nodes if they hold all keys, and spreads the load", async () => {
     await inCluster({ nodes: { dc1: 3 } }, async (cluster) => {
       const client = cluster.client();
       for (const key of keys) await client.put("data", bytes(key), bytes("a"), ALL);
@@ -156,7 +156,7 @@ describe("a scan", () => {
         const before = cluster.sent;
         const page = await cluster.client({ at }).scanPage("data", { pageKeys: 50 }, QUORUM);
         expect(page.entries).toHaveLength(50);
-        expect(cluster.sent - before, "a question and its answer").toBe(2);
+        expect(cluster.sent - before, "one request and its response").toBe(2);
         expect(page.answeredBy.primaries).toHaveLength(2);
         others.add(page.answeredBy.primaries.find((node) => node !== at)!);
       }
@@ -164,7 +164,7 @@ describe("a scan", () => {
     });
   });
 
-  it("goes around a silent node, unless it needs all", async () => {
+  it("skips an unresponsive node, unless the level is ALL", async () => {
     await inCluster({ nodes: { dc1: 3 } }, async (cluster) => {
       const client = cluster.client({ at: "n1" });
       for (const key of keys) await client.put("data", bytes(key), bytes("a"), ALL);
@@ -180,7 +180,7 @@ describe("a scan", () => {
     });
   });
 
-  it("goes around a node that is down, and sees what R + W > N promises", async () => {
+  it("skips a node that is down, and still sees all writes if R + W > N", async () => {
     await inCluster({}, async (cluster) => {
       const client = cluster.client();
       for (const key of keys) await client.put("data", bytes(key), bytes("a"), QUORUM);
@@ -198,7 +198,7 @@ describe("a scan", () => {
 });
 
 describe("a scan of a sloppy keyspace", () => {
-  it("asks no stand-in while a primary is up", async () => {
+  it("does not contact a fallback node while a primary is up", async () => {
     const keyspace = { quorum: "sloppy" } as const;
     await inCluster({ nodes: { a: 5 }, keyspace }, async (cluster) => {
       const client = cluster.client();
@@ -212,13 +212,13 @@ describe("a scan of a sloppy keyspace", () => {
   });
 });
 
-describe("refused", () => {
+describe("rejected requests", () => {
   it.each([
     [{ consistency: { count: 4 } }, "CLUSTER_SETTINGS"],
     [{ consistency: { count: 0 } }, "CLUSTER_SETTINGS"],
     [{ consistency: { count: 2, primaries: 4 } }, "CLUSTER_SETTINGS"],
     [{ consistency: { level: "ANY" } as const }, "CLUSTER_SETTINGS"],
-  ])("a read with %j: %s", async (options, code) => {
+  ])("a read with %j fails with %s", async (options, code) => {
     await inCluster({}, async (cluster) => {
       const { sent } = cluster;
       const get = cluster.client().get("data", bytes("k"), options);
@@ -227,7 +227,7 @@ describe("refused", () => {
     });
   });
 
-  it("by the node too, whatever the client has checked", async () => {
+  it("the node validates requests itself, regardless of the client's checks", async () => {
     await inCluster({ keyspace: { keyBytesMax: 8, valueBytesMax: 16 } }, async (cluster) => {
       const { network } = cluster.world;
       const answers: Uint8Array[] = [];
@@ -258,7 +258,7 @@ describe("refused", () => {
     });
   });
 
-  it("more requests than a node takes, at once and with nothing done", async () => {
+  it("requests over the node's limit are rejected at once, without any effect", async () => {
     await inCluster({ requestsMax: 2 }, async (cluster) => {
       const at = cluster.primariesOf("k")[0]!;
       const client = cluster.client({ at });
@@ -276,7 +276,7 @@ describe("refused", () => {
   });
 });
 
-it("a node that is behind refuses at once what has waited too long", async () => {
+it("an overloaded node rejects a request that was queued for too long", async () => {
   await inCluster({}, async (cluster) => {
     const at = cluster.primariesOf("k")[0]!;
     const put = () => cluster.client({ at }).put("data", bytes("k"), bytes("a"));
@@ -290,13 +290,13 @@ it("a node that is behind refuses at once what has waited too long", async () =>
   });
 });
 
-describe("what others send", () => {
-  it("that cannot be believed stops nobody, and a read that fails late is not kept", async () => {
+describe("with faulty replicas", () => {
+  it("invalid messages are ignored, and no read request is leaked", async () => {
     await inCluster({}, async (cluster) => {
       const [first, second] = cluster.primariesOf("k");
       const client = cluster.client({ at: first! });
       await client.put("data", bytes("k"), bytes("a"), { consistency: { level: "ALL" } });
-      // Answers to nobody's request, with versions that are none.
+      // Send responses that match no request, and merge requests, both with undecodable versions.
       const versions = bytes("no versions");
       for (const number of [1, 2, 3]) {
         const answer = { kind: Kind.readAnswer, number, status: 0, isDigest: false, digest: 0 };
@@ -319,7 +319,7 @@ describe("what others send", () => {
     });
   });
 
-  it("with fan-out r a failing replica is replaced by one of its data centre", async () => {
+  it("a read with fan-out r replaces a failing replica from the same data centre", async () => {
     const client = { timeoutMs: 500, attemptTimeoutMs: 500 };
     await inCluster({ nodes: { dc1: 3, dc2: 3 }, client }, async (cluster) => {
       const each = { consistency: { level: "EACH_QUORUM" }, mode: { fanOut: "r" } } as const;

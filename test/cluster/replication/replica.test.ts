@@ -1,4 +1,5 @@
-// What is taken away from one replica is gone there, and is numbered anew when it comes back.
+// A single replica: dropping a key, which gets a new epoch if it is written again, and concurrent
+// writes.
 
 import { expect, test } from "vitest";
 import { Replica } from "../../../cluster/replication/replica.ts";
@@ -37,7 +38,7 @@ async function open(name = "memory", settings: EngineOptions["settings"] = {}): 
   return { replica: new Replica({ engine, versions, policy, clock, probes }), engine };
 }
 
-test("drop takes a key away only if it is still due", async () => {
+test("drop removes a key only if the callback confirms it", async () => {
   const { replica, engine } = await open();
   expect(await replica.drop(key, () => true)).toBe(false);
   const write = { value, request: { client: 1, number: 1 }, nowWallMs: 1 };
@@ -55,7 +56,7 @@ test("drop takes a key away only if it is still due", async () => {
   await engine.close();
 });
 
-test("writes of one key that wait for a flush all count", async () => {
+test("concurrent writes of one key are all kept when the engine stalls", async () => {
   const { replica, engine } = await open("lsm", { memtableBytes: 64 * 1024 });
   const others: unknown[] = [];
   while (engine.stats().stalls === 0) {

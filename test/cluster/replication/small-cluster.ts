@@ -1,5 +1,5 @@
-// A cluster of a few real nodes in virtual time, for tests that say step by step what happens: who
-// is believed to be up, whose messages are lost, whose disk fails.
+// A cluster of a few real nodes in virtual time, for scripted tests. The test controls which nodes
+// are considered up, which messages are lost, and which disks fail.
 
 import assert from "node:assert";
 import type { ClientOptions } from "../../../cluster/client/options.ts";
@@ -33,17 +33,19 @@ type OwnParts =
   | ("hints" | "membership" | "autoscale" | "onEvent");
 
 export interface SmallOptions extends Pick<NodeParts, OwnParts> {
-  /** n1 and on; of each data centre as many as given. */
+  /** The number of nodes in each data centre. They are named n1, n2 and so on. */
   readonly nodes?: Readonly<Record<string, number>>;
-  /** So many of them make the ring; all unless told. */
+  /** How many of the nodes form the initial ring. The default is all of them. */
   readonly members?: number;
   /** Machines that are off until the test switches them on. */
   readonly standBy?: readonly NodeId[];
-  /** Of all that have it, this one has no anti-entropy. */
+  /** A node that runs without anti-entropy, even if `antiEntropy` is set. */
   readonly withoutAntiEntropy?: NodeId;
-  /** The others know these alone, and not the ring. */
+  /**
+   * If set, nodes outside the initial ring are not given the ring, and must learn it from these.
+   */
   readonly seeds?: readonly NodeId[];
-  /** What one node has otherwise than the others; asked when it starts. */
+  /** Returns the options that differ for one node. It is called each time the node starts. */
   readonly partsOf?: (node: NodeId) => Partial<NodeParts>;
   readonly keyspace?: Partial<KeyspaceSettings>;
   readonly client?: Partial<ClientOptions>;
@@ -51,7 +53,7 @@ export interface SmallOptions extends Pick<NodeParts, OwnParts> {
   readonly distanceOf?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
-  /** Mistakes that the nodes make on purpose. */
+  /** The names of the planted bugs to enable on all nodes. */
   readonly planted?: readonly string[];
 }
 
@@ -61,18 +63,18 @@ export class SmallCluster {
   readonly ring: Ring;
   readonly keyspace: Keyspace;
   readonly nodes = new Map<NodeId, ClusterNode>();
-  /** Whose writes fail, as on a disk that is full. */
+  /** The nodes whose writes fail, as on a full disk. */
   readonly failing = new Set<NodeId>();
-  /** Whose reads fail. */
+  /** The nodes whose reads fail. */
   readonly failingReads = new Set<NodeId>();
-  /** By node and folder, to change them behind its back. */
+  /** The engines, keyed by "node folder", so that a test can modify them directly. */
   readonly engines = new Map<string, Engine>();
-  /** Every datagram from one node to another, but to and from clients. */
+  /** The number of datagrams sent between nodes, excluding those to and from clients. */
   sent = 0;
-  /** How long every datagram waited unread, as nodes are told. */
+  /** The queue delay that is reported to nodes for every datagram. */
   waitedMs = 0;
   readonly #options: SmallOptions;
-  /** That of the keyspace, the last one that was opened. */
+  /** The most recently opened data engine of each node. */
   readonly #engines = new Map<NodeId, Engine>();
   readonly #down = new Set<NodeId>();
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
@@ -115,13 +117,13 @@ export class SmallCluster {
           onDatagram: (hear: Parameters<typeof network.onDatagram>[0]) =>
             network.onDatagram((from, datagram) => hear(from, datagram, this.waitedMs)),
         };
-        // Nothing is made rarer or more common: the test says what happens.
+        // Disable `buggify`, so that only the test injects faults.
         const isPlanted = (bug: string) => options.planted?.includes(bug) === true;
         const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
         const own = { ...runtime, network: counted, probes };
         const isMember = members.some(({ id }) => id === runtime.nodeId);
         const node = new ClusterNode(own, {
-          // What is not for the node it does not read.
+          // The node ignores the options that are meant for this class.
           ...(runtime.nodeId === options.withoutAntiEntropy ? others : options),
           keyspaces: [this.keyspace],
           dir: "/node",
@@ -152,7 +154,7 @@ export class SmallCluster {
     });
   }
 
-  /** A client of its own, which asks who is up; with `at` it asks no node but this one. */
+  /** Creates a client that avoids nodes considered down. With `at`, it uses only that node. */
   client(options: Partial<ClientOptions> & { readonly at?: NodeId } = {}): ClusterClient {
     const { at, ...rest } = options;
     const { scheduler, network } = this.world;
@@ -191,7 +193,7 @@ export class SmallCluster {
     );
   }
 
-  /** Primaries of a key, in order. */
+  /** Returns the primaries of a key, in preference order. */
   primariesOf(key: string): readonly NodeId[] {
     const lists = new PreferenceLists(this.ring, this.keyspace.replicas);
     return lists.of(positionOf(bytes(key))).nodes;
@@ -202,14 +204,14 @@ export class SmallCluster {
     return [...this.nodes.keys()].sort().filter((node) => !primaries.includes(node));
   }
 
-  /** What everybody believes of it from now on. */
+  /** Sets whether all nodes and clients consider this node to be up, regardless of its state. */
   believe(node: NodeId, isUp: boolean): void {
     if (isUp) this.#down.delete(node);
     else this.#down.add(node);
     for (const listener of this.#listeners) listener(node, isUp);
   }
 
-  /** Nothing that the node sends or is sent arrives, until it is called with false. */
+  /** Drops all messages to and from the node, until it is called again with false. */
   silence(node: NodeId, isSilent: boolean): void {
     const { network } = this.world;
     for (const other of network.nodes) {
@@ -219,36 +221,36 @@ export class SmallCluster {
     }
   }
 
-  /** Values that the node holds of the key. */
+  /** Returns the values of the key that the node stores locally. */
   async held(node: NodeId, key: string): Promise<string[]> {
     const set = await this.nodes.get(node)!.held(this.keyspace.name, bytes(key));
     if (set === undefined) return [];
     const { conflicts } = this.keyspace;
-    assert(conflicts !== "linearizable", "registers hold no sets");
+    assert(conflicts !== "linearizable", "a linearizable keyspace stores no version sets");
     const policy = createPolicy(conflicts);
     const { siblings } = policy.read(policy.decode(set));
     return texts(siblings.map((version) => version.value()));
   }
 
-  /** The process dies, and everybody believes so; what it had stored is there when it returns. */
+  /** Kills the node's process and marks it as down. Its stored data survives. */
   kill(node: NodeId): void {
     this.world.machines.get(node)!.kill();
     this.believe(node, false);
   }
 
-  /** Starts it again. */
+  /** Restarts the node and marks it as up. */
   async restore(node: NodeId): Promise<void> {
     this.world.machines.get(node)!.recover();
     await this.sleep(200);
     this.believe(node, true);
   }
 
-  /** The store of the node has lost the key, and nobody noticed. */
+  /** Deletes the key directly from the node's engine, without the node noticing. */
   async lose(node: NodeId, key: string): Promise<void> {
     await this.#engines.get(node)!.delete(bytes(key));
   }
 
-  /** In all stores of the keyspace together. */
+  /** Returns the records and bytes of the keyspace, summed over all nodes. */
   stored(): { readonly records: number; readonly bytes: number } {
     const stats = [...this.#engines.values()].map((engine) => engine.stats());
     return {
@@ -281,7 +283,7 @@ export class SmallCluster {
   }
 }
 
-/** Runs the script when all nodes are up, to its end. */
+/** Starts a cluster, and runs the script to completion once all nodes are up. */
 export async function inCluster(
   options: SmallOptions,
   script: (cluster: SmallCluster) => Promise<void>,
@@ -303,6 +305,6 @@ export async function inCluster(
   });
   await world.run(1, SCRIPT_MS, () => outcome !== "running");
   if (typeof outcome === "object") throw (outcome as { error: unknown }).error;
-  assert.equal(outcome, "done", "the script came to its end in virtual time");
-  assert.deepEqual(world.errors, [], "no process failed");
+  assert.equal(outcome, "done", "the script must finish within the virtual time limit");
+  assert.deepEqual(world.errors, [], "no process may fail");
 }

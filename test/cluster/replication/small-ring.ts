@@ -1,11 +1,11 @@
-// Rings of small clusters, each planned once: that takes longer than most tests.
+// Caches the rings of small clusters, because planning a ring takes longer than most tests.
 
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import type { PlacementRules, Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import type { Random } from "../../../workloads/random.ts";
 
-/** By nodes and rules. */
+/** The planned rings, keyed by their nodes and placement rules. */
 const RINGS = new Map<string, Ring>();
 
 export function ringOf(members: readonly RingNode[], rules: PlacementRules, random: Random): Ring {

@@ -1,13 +1,13 @@
-// A node that is told to stop.
+// The graceful shutdown of a node.
 
 import { expect, test } from "vitest";
 import { bytes, inCluster } from "./small-cluster.ts";
 
-test("ends what is open, sends clients elsewhere, and then is gone", async () => {
+test("a stopping node finishes open requests, rejects new ones, and then exits", async () => {
   await inCluster({ nodes: { dc1: 3 } }, async (cluster) => {
     const [first, other] = cluster.primariesOf("k");
     const client = cluster.client({ at: first! });
-    // All must answer, and one of them is held up.
+    // The write needs all replicas, and one of them is slow.
     const all = { consistency: { level: "ALL" } } as const;
     cluster.world.network.addSlowness(other!, 100);
     const put = client.put("data", bytes("k"), bytes("v"), all);

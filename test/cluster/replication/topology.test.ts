@@ -17,7 +17,7 @@ describe("a topology", () => {
   const topology = new Topology(ring, keyspace);
   const lists = new PreferenceLists(ring, keyspace.replicas);
 
-  test("puts keys where the ring does", () => {
+  test("maps each key to the same vnode as the ring", () => {
     for (const key of keys) expect(topology.vnodeOf(key)).toBe(ring.lookup(positionOf(key)));
     expect(new Set(keys.map((key) => topology.vnodeOf(key))).size).toBe(owners.length);
   });
@@ -34,21 +34,21 @@ describe("a topology", () => {
     }
   });
 
-  test("I1: always answers with the same objects", () => {
+  test("returns the same cached arrays on every call", () => {
     for (let vnode = 0; vnode < owners.length; vnode++) {
       expect(topology.contactsOf(vnode)).toBe(topology.contactsOf(vnode));
       expect(topology.fallbacks(vnode)).toBe(topology.fallbacks(vnode));
     }
   });
 
-  test("counts its replicas and knows where nodes are", () => {
+  test("reports its replica count, and the data centre of each node", () => {
     expect(topology.n).toBe(4);
     expect(topology.dcOf("b1-0")).toBe("b");
-    expect(topology.dcOf("nobody")).toBeUndefined();
+    expect(topology.dcOf("unknown")).toBeUndefined();
   });
 });
 
-test("pending nodes come after the primaries, once, and only to writes", () => {
+test("pending nodes are listed once, after the primaries, and only for writes", () => {
   const asked: number[] = [];
   const topology = new Topology(ring, keyspace, (vnode) => {
     asked.push(vnode);
@@ -69,25 +69,25 @@ test("pending nodes come after the primaries, once, and only to writes", () => {
   expect(asked).toEqual([0]);
 });
 
-test("a pending node that is not on the ring is a mistake of the program", () => {
-  const topology = new Topology(ring, keyspace, () => ["stranger"]);
-  expect(() => topology.contactsOf(0)).toThrow("I2: the pending node stranger is a known one");
+test("a pending node that is not in the ring fails an assertion", () => {
+  const topology = new Topology(ring, keyspace, () => ["unknown-node"]);
+  expect(() => topology.contactsOf(0)).toThrow("I2: unknown pending node unknown-node");
 });
 
-test("replicas where no node is are refused by name", () => {
+test("replicas in a data centre without nodes are rejected, naming the data centre", () => {
   const founding = foundingOwnership("c", ring, ["a0-0"]);
   const make = () => topologyOf(founding, keyspaceOf({ a: 2, c: 1 }));
   expect(make).toThrow(ClusterError);
   expect(make).toThrow(
-    'keyspace "users" wants 1 replicas in data centre "c", which has no node: name one of a, b',
+    'keyspace "users" requires 1 replicas in data centre "c", which has no nodes; use one of a, b',
   );
   expect(topologyOf(founding, keyspaceOf({ a: 2, c: 0 })).n).toBe(2);
-  // Later a data centre may have been lost.
+  // At a later epoch this is accepted, because the data centre may have been lost.
   const later = { ...founding, epoch: founding.epoch + 3 };
   expect(topologyOf(later, keyspaceOf({ a: 2, c: 1 })).n).toBe(3);
 });
 
-test("fewer nodes than replicas shorten the list and not N", () => {
+test("with fewer nodes than replicas, the contact list is shorter but N is unchanged", () => {
   const topology = new Topology(ring, keyspaceOf({ b: 5 }));
   expect(topology.n).toBe(5);
   expect(topology.contactsOf(0)).toHaveLength(2);

@@ -1,5 +1,5 @@
-// What Voldemort's own tests of hinted handoff (by the names that they have there) ask, told to
-// ours: nodes are away, and no put is lost by it.
+// Voldemort's tests of hinted handoff, ported to this cluster under their original names. No put
+// may be lost while nodes are down.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterPlan } from "../../../cluster/simulation/cluster/plan.ts";
@@ -11,7 +11,7 @@ import { bytes, inCluster } from "./small-cluster.ts";
 
 const MINUTES = isNightly ? 1 : 0.05;
 
-/** Data centres, N in each, R and W. */
+/** Describes the configuration that a seed draws: data centres, N in each, R and W. */
 function configurationOf(seed: number): string {
   const plan = drawPlan(hintsScenario, new Random(seed), MINUTES) as ClusterPlan;
   const { keyspace, requestSettings } = plan.shape;
@@ -22,7 +22,7 @@ function configurationOf(seed: number): string {
   );
 }
 
-/** By configuration, the first seed that draws it. */
+/** Returns the first seed that draws each of the 18 configurations. */
 function seedsOfAll(): Map<string, number> {
   const seeds = new Map<string, number>();
   for (let seed = 1; seeds.size < 18; seed++) {
@@ -34,9 +34,9 @@ function seedsOfAll(): Map<string, number> {
 
 describe("LongHintedHandoffTest", () => {
   const seeds = [...seedsOfAll()];
-  // By day each sixth.
+  // Outside the nightly run, test only every sixth configuration.
   test.each(seeds.filter((_, i) => isNightly || i % 6 === 0))(
-    "%s: no put is lost while nodes are down, slow or without a disk",
+    "%s: no put is lost while nodes are down, are slow or lose their disks",
     async (_, seed) => {
       const options = { seeds: [seed], minutes: MINUTES };
       const { violations, operations } = await runScenario(hintsScenario, options);
@@ -62,12 +62,12 @@ const CONFIGURATIONS = [
 
 describe("HintedHandoffSendHintTest", () => {
   test.each(isNightly ? CONFIGURATIONS : CONFIGURATIONS.filter((_, i) => i % 4 === 3))(
-    "nine nodes in $centres centres, four down, N $n, W $w: each hint is sent once they are back",
+    "9 nodes in $centres data centres, 4 down, N $n, W $w: all hints are delivered on recovery",
     async ({ n, w, centres }) => {
       const nodes = Object.fromEntries(
         Array.from({ length: centres }, (_, i) => [`dc${i + 1}`, 9 / centres]),
       );
-      // Of three nodes in a centre no more than three can have a copy.
+      // A data centre cannot have more replicas than nodes.
       const each = Math.min(n, 9 / centres);
       const replicas = Object.fromEntries(Object.keys(nodes).map((dc) => [dc, each]));
       const keyspace = { quorum: "sloppy", replicas } as const;

@@ -4,7 +4,7 @@ import { bytes, inCluster, texts } from "./small-cluster.ts";
 const QUORUM = { consistency: { level: "QUORUM" } } as const;
 
 describe("a write", () => {
-  it("is on all replicas, and an overwrite with its context takes its place", async () => {
+  it("reaches all replicas, and a write with its context replaces it", async () => {
     await inCluster({}, async (cluster) => {
       const client = cluster.client();
       const first = await client.put("data", bytes("k"), bytes("a"), QUORUM);
@@ -21,7 +21,7 @@ describe("a write", () => {
     });
   });
 
-  it("without a context becomes a sibling, and a delete with both takes both away", async () => {
+  it("without a context creates a sibling; a delete with a context removes both", async () => {
     await inCluster({}, async (cluster) => {
       const client = cluster.client();
       await client.put("data", bytes("k"), bytes("a"));
@@ -33,7 +33,7 @@ describe("a write", () => {
     });
   });
 
-  it("can be asked of any node", async () => {
+  it("can be coordinated by any node", async () => {
     await inCluster({}, async (cluster) => {
       for (const at of cluster.nodes.keys()) {
         const client = cluster.client({ at });
@@ -43,7 +43,7 @@ describe("a write", () => {
     });
   });
 
-  it("with too few replicas up is refused before anything is sent", async () => {
+  it("with too few replicas up is rejected before anything is sent", async () => {
     await inCluster({}, async (cluster) => {
       const [first, second] = cluster.primariesOf("k");
       cluster.believe(first!, false);
@@ -57,7 +57,7 @@ describe("a write", () => {
     });
   });
 
-  it("that too few acknowledge in time may have happened, and is handed on later", async () => {
+  it("that times out has an unknown outcome, and is delivered later as a hint", async () => {
     await inCluster({}, async (cluster) => {
       const [, second, third] = cluster.primariesOf("k");
       const at = cluster.primariesOf("k")[0]!;
@@ -76,7 +76,7 @@ describe("a write", () => {
     });
   });
 
-  it("with replicas that cannot store it fails as soon as that is certain", async () => {
+  it("fails as soon as too many replicas have failed to store it", async () => {
     await inCluster({}, async (cluster) => {
       const [first, second, third] = cluster.primariesOf("k");
       cluster.failing.add(second!);
@@ -93,7 +93,7 @@ describe("a write", () => {
     });
   });
 
-  it("is made elsewhere when the coordinator's own disk is full", async () => {
+  it("succeeds on other replicas when the coordinator's own disk is full", async () => {
     await inCluster({}, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.failing.add(first!);
@@ -102,11 +102,11 @@ describe("a write", () => {
     });
   });
 
-  it("that passes over a silent replica is one write", async () => {
+  it("that moves on from an unresponsive replica creates no duplicate sibling", async () => {
     await inCluster({ client: { timeoutMs: 2000, attemptTimeoutMs: 2000 } }, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       const [at] = cluster.othersOf("k");
-      // It takes the write and its answer is lost.
+      // The first primary applies the write, but its response is lost.
       cluster.world.network.link(first!, at!).oneWayCuts++;
       await cluster.client({ at: at! }).put("data", bytes("k"), bytes("a"), QUORUM);
       cluster.world.network.link(first!, at!).oneWayCuts--;
@@ -118,7 +118,7 @@ describe("a write", () => {
     });
   });
 
-  it("asked again of another node has no second effect", async () => {
+  it("that is retried on another node is applied only once", async () => {
     const client = {
       attemptsMax: 3,
       attemptTimeoutMs: 200,
@@ -129,7 +129,7 @@ describe("a write", () => {
       for (let i = 0; i < 10; i++) {
         const id = `client${i + 1}`;
         const mine = cluster.client();
-        // No answer reaches the client for a while; its requests do arrive.
+        // For a while no response reaches the client, although its requests arrive.
         for (const node of cluster.nodes.keys()) cluster.world.network.link(node, id).oneWayCuts++;
         const put = mine.put("data", bytes(`k${i}`), bytes("a"));
         await cluster.sleep(250);
@@ -143,7 +143,7 @@ describe("a write", () => {
     });
   });
 
-  it("without a context over the sibling bound is refused, and nothing is dropped", async () => {
+  it("without a context is rejected at the sibling limit, and no sibling is lost", async () => {
     await inCluster({ keyspace: { siblingsMax: 3 } }, async (cluster) => {
       const at = cluster.primariesOf("k")[0]!;
       const client = cluster.client({ at });
@@ -159,7 +159,7 @@ describe("a write", () => {
 });
 
 describe("quorums", () => {
-  it("a stand-in counts for W in a sloppy keyspace, and never for PW", async () => {
+  it("a fallback node counts towards W in a sloppy keyspace, but never towards PW", async () => {
     await inCluster({ keyspace: { quorum: "sloppy" } }, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.believe(first!, false);
@@ -176,7 +176,7 @@ describe("quorums", () => {
     });
   });
 
-  it("in a strict keyspace nobody stands in", async () => {
+  it("a strict keyspace uses no fallback nodes", async () => {
     await inCluster({}, async (cluster) => {
       cluster.believe(cluster.primariesOf("k")[0]!, false);
       const all = { consistency: { level: "ALL" } } as const;
@@ -185,12 +185,12 @@ describe("quorums", () => {
     });
   });
 
-  it("EACH_QUORUM is asked of every data centre, LOCAL_QUORUM of one", async () => {
+  it("EACH_QUORUM needs a quorum in every data centre, LOCAL_QUORUM only in one", async () => {
     await inCluster({ nodes: { dc1: 3, dc2: 3 } }, async (cluster) => {
       cluster.believe("n4", false);
       cluster.believe("n5", false);
       const client = cluster.client({ dc: "dc1" });
-      // Four of six are up, as many as QUORUM needs.
+      // Four of six nodes are up, exactly as many as QUORUM needs.
       await client.put("data", bytes("k"), bytes("a"), QUORUM);
       await client.put("data", bytes("k"), bytes("b"), { consistency: { level: "LOCAL_QUORUM" } });
       const each = { consistency: { level: "EACH_QUORUM" } } as const;
@@ -206,7 +206,7 @@ describe("quorums", () => {
     });
   });
 
-  it("a node that will be a replica takes writes and raises W, and is not read", async () => {
+  it("a pending replica receives writes and raises W, but is not read from", async () => {
     const pending = (): readonly string[] => ["n5"];
     await inCluster({ nodes: { dc1: 5 }, pending }, async (cluster) => {
       const key = ["k1", "k2", "k3", "k4", "k5", "k6"].find(
@@ -217,7 +217,7 @@ describe("quorums", () => {
       await client.put("data", bytes(key), bytes("a"), QUORUM);
       await cluster.sleep(100);
       expect(await cluster.held("n5", key)).toEqual(["a"]);
-      // Without the pending node two would be enough; with it three of four must have it.
+      // Without the pending node, two replicas would be enough; with it, three of four are needed.
       cluster.failing.add(second!);
       cluster.failing.add("n5");
       const put = client.put("data", bytes(key), bytes("b"), QUORUM);
@@ -232,7 +232,7 @@ describe("quorums", () => {
 describe("hints", () => {
   const standIn = { keyspace: { quorum: "sloppy" } } as const;
 
-  it("bring to a primary what others kept for it, and are gone then", async () => {
+  it("deliver missed writes to a primary, and are then removed", async () => {
     await inCluster(standIn, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.believe(first!, false);
@@ -249,7 +249,7 @@ describe("hints", () => {
     });
   });
 
-  it("outlive the node that keeps them", async () => {
+  it("survive a power loss on the node that holds them", async () => {
     await inCluster(standIn, async (cluster) => {
       const [first] = cluster.primariesOf("k");
       cluster.believe(first!, false);
@@ -269,7 +269,7 @@ describe("hints", () => {
     });
   });
 
-  it("are enough for ANY when no primary is up", async () => {
+  it("satisfy level ANY when no primary is up", async () => {
     await inCluster({}, async (cluster) => {
       const primaries = cluster.primariesOf("k");
       for (const node of primaries) cluster.believe(node, false);

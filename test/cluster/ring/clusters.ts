@@ -1,8 +1,10 @@
-// Clusters and rings for the tests of this folder.
+// Builds node lists and rings for the ring tests.
 
 import { Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 
-/** Nodes of capacity 1 in one data centre: how many in each rack. */
+/**
+ * Returns nodes of capacity 1 in one data centre. `counts` has the number of nodes in each rack.
+ */
 export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
   return counts.flatMap((count, rack) =>
     Array.from({ length: count }, (_, i) => ({
@@ -14,7 +16,7 @@ export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
   );
 }
 
-/** Nodes of these capacities in one data centre, each in a rack of its own. */
+/** Returns nodes with the given capacities in one data centre, each in its own rack. */
 export function weighted(capacities: readonly number[], dc = "a"): RingNode[] {
   return capacities.map((capacity, i) => {
     const id = `${dc}${String(i).padStart(3, "0")}`;
@@ -22,7 +24,7 @@ export function weighted(capacities: readonly number[], dc = "a"): RingNode[] {
   });
 }
 
-/** A ring of equal vnodes with these owners, by id. */
+/** Returns a ring of equally sized vnodes. `owners` has the node id of each vnode. */
 export function ringOf(nodes: readonly RingNode[], owners: readonly string[], epoch = 1): Ring {
   const width = 2 ** 32 / owners.length;
   const ids = nodes.map(({ id }) => id).sort();
@@ -35,12 +37,12 @@ export function ringOf(nodes: readonly RingNode[], owners: readonly string[], ep
   });
 }
 
-/** The ids of the owners, vnode by vnode. */
+/** Returns the id of each vnode's owner, in ring order. */
 export function ownersOf(ring: Ring): string[] {
   return Array.from(ring.owners, (owner) => ring.nodes[owner]!.id);
 }
 
-/** How many vnodes each node has, in the order of ids. */
+/** Returns the number of vnodes of each node, ordered by node id. */
 export function countsOf(ring: Ring): number[] {
   const counts = ring.nodes.map(() => 0);
   for (const owner of ring.owners) counts[owner]!++;

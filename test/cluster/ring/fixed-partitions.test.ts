@@ -1,4 +1,5 @@
-// Equal partitions: shares by capacity, copies over racks and data centres, and plans that repeat.
+// The fixed-partitions strategy: shares proportional to capacity, replicas spread over racks and
+// data centres, and deterministic plans.
 
 import { describe, expect, test } from "vitest";
 import { checkLists, checkMovement, checkOwnership } from "../../../cluster/checking/placement.ts";
@@ -23,41 +24,44 @@ function expectSound(ring: Ring, { replicas }: PlacementRules): void {
   expect(checkLists(ring, replicas, (vnode) => lists.at(vnode))).toEqual([]);
 }
 
-describe("shares follow capacity", () => {
-  // 256 partitions to a node of mean capacity.
+describe("each node's share is proportional to its capacity", () => {
+  // A node of mean capacity gets 256 partitions.
   test.each([
     [2048, [1, 1, 1, 1, 1, 1, 1, 1]],
     [2048, [0.25, 0.5, 0.75, 1, 1, 1.25, 1.5, 1.75]],
     [4096, [3, 1, 4, 1, 5, 9, 2, 6, 5, 3, 5, 8, 9, 7, 9, 3]],
-  ])("%i partitions on %j: within 5 % of weight", (size, capacities) => {
-    const { ring, imbalance } = plan(
-      ...[undefined, weighted(capacities), THREE, fixedPartitions(size), new Random(1)],
-    );
-    const sum = capacities.reduce((a, b) => a + b, 0);
-    countsOf(ring).forEach((count, i) => {
-      const due = (size * capacities[i]!) / sum;
-      expect(Math.abs(count - due)).toBeLessThan(1);
-      expect(Math.abs(count / due - 1)).toBeLessThan(0.05);
-    });
-    expect(imbalance.ownership.heaviest).toBeLessThan(1.05);
-    expect(imbalance.ownership.lightest).toBeGreaterThan(0.95);
-    expectSound(ring, THREE);
-  });
+  ])(
+    "%i partitions on capacities %j: every share is within 5 % of its target",
+    (size, capacities) => {
+      const { ring, imbalance } = plan(
+        ...[undefined, weighted(capacities), THREE, fixedPartitions(size), new Random(1)],
+      );
+      const sum = capacities.reduce((a, b) => a + b, 0);
+      countsOf(ring).forEach((count, i) => {
+        const due = (size * capacities[i]!) / sum;
+        expect(Math.abs(count - due)).toBeLessThan(1);
+        expect(Math.abs(count / due - 1)).toBeLessThan(0.05);
+      });
+      expect(imbalance.ownership.heaviest).toBeLessThan(1.05);
+      expect(imbalance.ownership.lightest).toBeGreaterThan(0.95);
+      expectSound(ring, THREE);
+    },
+  );
 
-  test("a node of more than a third of all has its share, and what that costs is told", () => {
+  test("a node with over a third of the capacity gets its share, with violations", () => {
     const { ring, violations, imbalance } = plan(
       ...[undefined, weighted([6, 1, 1, 1, 1]), THREE, fixedPartitions(64), new Random(1)],
     );
     expect(Math.max(...countsOf(ring))).toBeGreaterThanOrEqual(38);
     expect(violations.node).toBeGreaterThan(0);
     expect(violations.listed[0]).toMatchObject({ kind: "node", dc: "a" });
-    // It holds a copy of everything, which is less than its due of three times six tenths.
+    // The node holds one replica of every key, less than its target of 3 * 0.6 = 1.8 replicas.
     expect(imbalance.replicas.lightest).toBeCloseTo(1 / 1.8);
     expectSound(ring, THREE);
   });
 });
 
-test("fewer nodes than replicas: each is due a copy of everything, and has it", () => {
+test("with fewer nodes than replicas, every node holds a replica of every key", () => {
   const { imbalance, violations } = plan(
     ...[undefined, weighted([1, 1]), THREE, fixedPartitions(16), new Random(1)],
   );
@@ -65,7 +69,7 @@ test("fewer nodes than replicas: each is due a copy of everything, and has it", 
   expect(violations).toEqual({ node: 0, rack: 0, dc: 1, listed: [{ kind: "dc", dc: "a" }] });
 });
 
-test("what a node that fails was asked is asked of many", () => {
+test("the load of a failed node is spread over many fallback nodes", () => {
   const rules: PlacementRules = { replicas: { a: 3 } };
   const { ring } = plan(
     ...[undefined, racksOf([2, 2, 2, 2, 2, 2]), rules, fixedPartitions(256), new Random(1)],
@@ -82,11 +86,12 @@ test("what a node that fails was asked is asked of many", () => {
 });
 
 describe("data centres", () => {
-  // A centre with as many racks as replicas would need a number of slots that this divides.
+  // If a data centre had exactly as many racks as replicas, its number of partitions would have to
+  // be a multiple of that count to avoid violations.
   const nodes = [...racksOf([2, 2, 2, 1]), ...racksOf([1, 1, 1, 2], "b"), ...racksOf([3], "c")];
   const rules: PlacementRules = { replicas: { a: 3, b: 2, c: 1 } };
 
-  test("each has its replicas in racks of its own, with no violation and even load", () => {
+  test("each place their replicas in distinct racks, with an even load", () => {
     const { ring, violations, imbalance } = plan(
       ...[undefined, nodes, rules, fixedPartitions(1024), new Random(1)],
     );
@@ -96,7 +101,7 @@ describe("data centres", () => {
     expectSound(ring, rules);
   });
 
-  test("a node that joins one of them takes from all, and little else moves", () => {
+  test("all give partitions to a node that joins one of them, and little else moves", () => {
     const strategy = fixedPartitions(1024);
     const first = plan(undefined, nodes, rules, strategy, new Random(1));
     const joined = [...nodes, { id: "new", capacity: 1, rack: "rack1", dc: "b" }];
@@ -107,7 +112,7 @@ describe("data centres", () => {
     expectSound(next.ring, rules);
   });
 
-  test("one that comes later, and one without enough nodes, which is told", () => {
+  test("are reported while they have too few nodes, and can be added later", () => {
     const strategy = fixedPartitions(256);
     const first = plan(undefined, racksOf([2, 2, 2, 1]), rules, strategy, new Random(1));
     expect(first.violations.dc).toBe(3);
@@ -118,7 +123,7 @@ describe("data centres", () => {
     expectSound(next.ring, rules);
   });
 
-  test("racks are told apart by data centre", () => {
+  test("may use the same rack names without a conflict", () => {
     const same = [...racksOf([1, 1]), ...racksOf([1, 1], "b")];
     const both: PlacementRules = { replicas: { a: 2, b: 2 } };
     const { ring, violations } = plan(
@@ -129,7 +134,7 @@ describe("data centres", () => {
   });
 });
 
-test("random clusters: whatever comes, the walk is sound and the counts are exact", () => {
+test("random clusters have valid preference lists and proportional shares", () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const random = new Random(seed);
     const strategy = fixedPartitions(64);
@@ -154,18 +159,18 @@ test("random clusters: whatever comes, the walk is sound and the counts are exac
   }
 });
 
-describe("a plan is a function", () => {
+describe("a plan", () => {
   const nodes = racksOf([3, 2, 2, 2]);
   const strategy = fixedPartitions(128);
   const make = (of: readonly RingNode[], seed: number) =>
     encodeRing(plan(undefined, of, THREE, strategy, new Random(seed)).ring);
 
-  test("of the seed and the nodes, in whatever order they come", () => {
+  test("depends only on the seed and the set of nodes, not on their order", () => {
     expect(make(nodes, 1)).toBe(make([...nodes].reverse(), 1));
     expect(make(nodes, 1)).not.toBe(make(nodes, 2));
   });
 
-  test("that does nothing where nothing can be better, even with violations", () => {
+  test("moves nothing if no improvement is possible, even with violations", () => {
     const hard = racksOf([1, 5]);
     for (const cluster of [nodes, hard]) {
       const first = plan(undefined, cluster, THREE, strategy, new Random(1));
@@ -175,7 +180,7 @@ describe("a plan is a function", () => {
     }
   });
 
-  test("in about a second for 1024 partitions on 24 nodes, so that the tests end at all", () => {
+  test("for 1024 partitions on 24 nodes finishes without violations", () => {
     const many = racksOf([4, 4, 4, 4, 4, 4]);
     const first = plan(undefined, many, THREE, fixedPartitions(1024), new Random(1));
     const next = plan(first.ring, many.slice(1), THREE, fixedPartitions(1024), new Random(2));
@@ -183,14 +188,14 @@ describe("a plan is a function", () => {
   });
 });
 
-describe("what is refused", () => {
+describe("the planner rejects", () => {
   test.each([0, 3, 48, 131_072, 1.5, Number.NaN])("%f partitions", (partitions) => {
     expect(() => fixedPartitions(partitions)).toThrow(
       expect.objectContaining({ code: "RING_OPTIONS" }),
     );
   });
 
-  test("another number of partitions, and more nodes than partitions", () => {
+  test("a change in the number of partitions, and more nodes than partitions", () => {
     const { ring } = plan(...[undefined, racksOf([3]), THREE, fixedPartitions(8), new Random(1)]);
     const wrong = expect.objectContaining({ code: "RING_OPTIONS" });
     expect(() => plan(ring, racksOf([3]), THREE, fixedPartitions(16), new Random(1))).toThrow(
@@ -200,13 +205,13 @@ describe("what is refused", () => {
   });
 
   test.each([
-    ["no node", []],
-    ["no capacity", [{ id: "n", capacity: 0, rack: "r", dc: "a" }]],
-    ["endless capacity", [{ id: "n", capacity: Number.POSITIVE_INFINITY, rack: "r", dc: "a" }]],
-    ["no name", [{ id: "", capacity: 1, rack: "r", dc: "a" }]],
-    ["no rack", [{ id: "n", capacity: 1, rack: "", dc: "a" }]],
-    ["one name twice", [...racksOf([1]), ...racksOf([1])]],
-  ])("nodes with %s", (_, nodes) => {
+    ["no entries", []],
+    ["zero capacity", [{ id: "n", capacity: 0, rack: "r", dc: "a" }]],
+    ["infinite capacity", [{ id: "n", capacity: Number.POSITIVE_INFINITY, rack: "r", dc: "a" }]],
+    ["an empty id", [{ id: "", capacity: 1, rack: "r", dc: "a" }]],
+    ["an empty rack", [{ id: "n", capacity: 1, rack: "", dc: "a" }]],
+    ["a duplicate id", [...racksOf([1]), ...racksOf([1])]],
+  ])("a node list with %s", (_, nodes) => {
     expect(() => plan(undefined, nodes, THREE, fixedPartitions(8), new Random(1))).toThrow(
       expect.objectContaining({ code: "RING_NODES" }),
     );

@@ -1,6 +1,7 @@
-// Configurations that riak_core knows to be hard, or to have gone wrong once: its known_hard_tests,
-// the location tests of its claim modules and its two regressions (docs/claim-fixes.md). Counts of
-// violations are recomputed here, window by window, as riak_core counts them.
+// Configurations that are known from riak_core to be hard, or to have failed there: its
+// known_hard_tests, the location tests of its claim modules, and its two regressions (riak_core's
+// docs/claim-fixes.md). A Riak location is a rack here. Violations are recounted window by window,
+// as riak_core counts them.
 
 import { describe, expect, test } from "vitest";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
@@ -9,7 +10,7 @@ import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { countsOf, ownersOf, racksOf, ringOf } from "./clusters.ts";
 
-/** How often the middle one of 2 n - 1 things is again in the windows of n that hold it. */
+/** Counts the repeats of the middle one of 2n - 1 labels, over all windows of n that contain it. */
 function collisions(around: readonly unknown[], n: number): number {
   const middle = around[n - 1];
   let count = 0;
@@ -41,11 +42,11 @@ function planFresh(size: number, nodes: readonly RingNode[], n: number, racksApa
   return plan(undefined, nodes, rules, fixedPartitions(size), new Random(1));
 }
 
-test("the count of violations is that of the published example", () => {
+test("the violation count matches the published example", () => {
   expect(collisions([1, 0, 1, 1, 1], 3)).toBe(4);
 });
 
-test("the planner counts violations as they are counted here", () => {
+test("the planner's violation count matches this file's reference count", () => {
   const random = new Random(5);
   for (let round = 0; round < 50; round++) {
     const nodes = racksOf([2, 1, 2]);
@@ -60,7 +61,8 @@ test("the planner counts violations as they are counted here", () => {
   }
 });
 
-// Ring size, nodes in each location, n, violations of locations; none of nodes anywhere.
+// Columns: ring size, nodes in each rack, n, and the maximum number of rack violations. No case may
+// have a node violation.
 const HARD: [number, number[], number, number][] = [
   [16, [4, 3, 3, 2], 3, 0],
   [32, [3, 2, 1, 4, 3], 3, 0],
@@ -82,7 +84,7 @@ const HARD: [number, number[], number, number][] = [
   [64, [3, 3, 3, 2, 1], 4, 4],
   [32, [3, 3, 3, 3, 1], 4, 4],
   [512, [4, 4, 4, 4, 1], 4, 4],
-  // The remaining one, 48, is no power of two; see below.
+  // The remaining case has 48 partitions, which is not a power of two; it is tested below.
 ];
 
 const ZERO: [number, number[], number, number][] = [
@@ -101,15 +103,18 @@ const ZERO: [number, number[], number, number][] = [
 ];
 
 describe("known_hard_tests", () => {
-  test.each(HARD)("%i partitions on [%j], n %i: at most %i", (size, config, n, most) => {
-    const { ring, violations } = planFresh(size, racksOf(config), n);
-    expect(violationsOf(racksAlong(ring), n)).toBeLessThanOrEqual(most);
-    expect(violationsOf(ownersOf(ring), n)).toBe(0);
-    expect(violations).toMatchObject({ rack: violationsOf(racksAlong(ring), n), node: 0, dc: 0 });
-    expectBalanced(ring);
-  });
+  test.each(HARD)(
+    "%i partitions on racks %j, n %i: at most %i rack violations",
+    (size, config, n, most) => {
+      const { ring, violations } = planFresh(size, racksOf(config), n);
+      expect(violationsOf(racksAlong(ring), n)).toBeLessThanOrEqual(most);
+      expect(violationsOf(ownersOf(ring), n)).toBe(0);
+      expect(violations).toMatchObject({ rack: violationsOf(racksAlong(ring), n), node: 0, dc: 0 });
+      expectBalanced(ring);
+    },
+  );
 
-  test("48 of 64 partitions on [4,3,3,3], n 4: none", () => {
+  test("48 of 64 partitions on racks [4,3,3,3], n 4: no violations", () => {
     const others = racksOf([1, 1], "b").map((node) => ({ ...node, capacity: 13 / 6 }));
     const nodes = [...racksOf([4, 3, 3, 3]), ...others];
     const { ring, violations } = planFresh(64, nodes, 4);
@@ -119,30 +124,34 @@ describe("known_hard_tests", () => {
   });
 });
 
-describe("location tests: no violation, the wrap included", () => {
-  test.each(ZERO)("%i partitions on [%j], n %i, locations %i", (size, config, n, locations) => {
-    const { ring, violations } = planFresh(size, racksOf(config), n, locations);
-    expect(violationsOf(racksAlong(ring), locations)).toBe(0);
-    expect(violationsOf(ownersOf(ring), n)).toBe(0);
-    expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
-    expectBalanced(ring);
-  });
+describe("riak_core's location tests have no violations, including at the wrap-around", () => {
+  test.each(ZERO)(
+    "%i partitions on racks %j, n %i, %i distinct racks required",
+    (size, config, n, locations) => {
+      const { ring, violations } = planFresh(size, racksOf(config), n, locations);
+      expect(violationsOf(racksAlong(ring), locations)).toBe(0);
+      expect(violationsOf(ownersOf(ring), n)).toBe(0);
+      expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
+      expectBalanced(ring);
+    },
+  );
 });
 
-test("solvable by the sufficient condition of riak_core's properties: no violation", () => {
+test("configurations that meet riak_core's solvability condition have no violations", () => {
   const rounds = process.env.RINGBENCH_NIGHTLY === "1" ? 200 : 25;
   const random = new Random(11);
   let tried = 0;
   for (let round = 0; round < rounds; round++) {
     const size = 64 << random.nextBelow(3);
     const n = 2 + random.nextBelow(4);
-    // At least n + 2 locations whose sizes differ by one at most, and fewer nodes than size / 2.
+    // The condition: at least n + 2 racks whose sizes differ by at most one, and fewer than size /
+    // 2 nodes.
     const locations = n + 2 + random.nextBelow(4);
     const base = 1 + random.nextBelow(Math.ceil(size / 2 / locations) - 1);
     const config = Array.from({ length: locations }, () => base + random.nextBelow(2));
     const nodes = config.reduce((a, b) => a + b, 0);
     if (nodes >= size / 2) continue;
-    // Not sufficient by itself: a location has a slot in each n at most, or it cannot be placed.
+    // That is not sufficient on its own: a rack can own at most one of every n partitions.
     if (Math.floor(size / nodes) * Math.max(...config) > Math.floor(size / n)) continue;
     tried++;
     const { violations } = planFresh(size, racksOf(config), n);
@@ -154,7 +163,7 @@ test("solvable by the sufficient condition of riak_core's properties: no violati
   expect(tried).toBeGreaterThan(rounds / 2);
 });
 
-test("what cannot be solved ends, balanced, with no node twice, and says so", () => {
+test("an unsolvable configuration gives a balanced ring, and reports rack violations", () => {
   const { ring, violations } = planFresh(16, racksOf([1, 5]), 2);
   expectBalanced(ring);
   expect(violationsOf(ownersOf(ring), 2)).toBe(0);
@@ -167,12 +176,12 @@ test("what cannot be solved ends, balanced, with no node twice, and says so", ()
   }
 });
 
-test("5 nodes at once on 16 partitions: the tail does not meet the head", () => {
+test("5 nodes on 16 partitions have no violation at the wrap-around", () => {
   const { ring } = planFresh(16, racksOf([1, 1, 1, 1, 1]), 3);
   expect(violationsOf(ownersOf(ring), 3)).toBe(0);
 });
 
-test("from 4 to 5 nodes on 32 partitions: 7, 7, 6, 6, 6", () => {
+test("growing from 4 to 5 nodes on 32 partitions gives shares of 7, 7, 6, 6, 6", () => {
   const rules = { replicas: { a: 3 } };
   const strategy = fixedPartitions(32);
   const four = plan(undefined, racksOf([1, 1, 1, 1]), rules, strategy, new Random(1));

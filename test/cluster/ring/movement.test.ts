@@ -1,5 +1,5 @@
-// How much moves when a cluster changes: riak_core's own scenario (typical_scenarios_tests) on
-// rings of five sizes, and single changes against what has to move.
+// How much data moves when a cluster changes: riak_core's scenario (typical_scenarios_tests) on
+// rings of five sizes, and single changes compared with the minimum that must move.
 
 import { describe, expect, test } from "vitest";
 import { checkMovement } from "../../../cluster/checking/placement.ts";
@@ -14,8 +14,8 @@ import { ownersOf, racksOf, weighted } from "./clusters.ts";
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];
 const sum = (numbers: readonly number[]) => numbers.reduce((a, b) => a + b, 0);
 
-describe("from one node to sixteen, n 4", () => {
-  // A plan may move no more in sum.
+describe("growing from one node to sixteen, with 4 replicas", () => {
+  // The total number of moves over all steps must not exceed that of riak_core.
   test.each(RIAK_MOVES)(
     "%i partitions: no violation, and no more moves than riak_core",
     (size, most) => {
@@ -44,14 +44,14 @@ const CHANGES: [string, RingNode[], RingNode[]][] = [
   ["a node joins", nine, [...nine, { ...nine[0]!, id: "b", rack: "b" }]],
   ["a node leaves", nine, nine.slice(1)],
   ["a node is replaced", nine, [{ ...nine[0]!, id: "b" }, ...nine.slice(1)]],
-  ["a node doubles", nine, [{ ...nine[0]!, capacity: 2 }, ...nine.slice(1)]],
-  ["a node halves", nine, [{ ...nine[0]!, capacity: 0.5 }, ...nine.slice(1)]],
+  ["a node's capacity doubles", nine, [{ ...nine[0]!, capacity: 2 }, ...nine.slice(1)]],
+  ["a node's capacity halves", nine, [{ ...nine[0]!, capacity: 0.5 }, ...nine.slice(1)]],
   ["three nodes join", nine, weighted(Array(12).fill(1))],
   ["nothing changes", nine, nine],
 ];
 const STRATEGIES = [fixedPartitions(1024), randomTokens(64)];
 
-test("as many nodes as replicas: only what must move does, and then four plan as before", () => {
+test("shrinking to as many nodes as replicas, and growing again, moves the minimum", () => {
   const rules = { replicas: { a: 3 } };
   const strategy = fixedPartitions(128);
   const four = weighted([1, 1, 1, 1]);
@@ -68,7 +68,7 @@ test("as many nodes as replicas: only what must move does, and then four plan as
 });
 
 describe.each(STRATEGIES)("$name", (strategy) => {
-  test.each(CHANGES)("%s: what moves is near what has to", (_, before, after) => {
+  test.each(CHANGES)("when %s, close to the minimum of data moves", (_, before, after) => {
     const rules = { replicas: { a: 3 } };
     const first = plan(undefined, before, rules, strategy, new Random(3));
     const next = plan(first.ring, after, rules, strategy, new Random(4));
@@ -79,7 +79,7 @@ describe.each(STRATEGIES)("$name", (strategy) => {
     if (before === after) expect(next.ring).toBe(first.ring);
   });
 
-  test("moves say who gave what to whom", () => {
+  test("each move names the previous and the new owner of its range", () => {
     const rules = { replicas: { a: 3 } };
     const first = plan(undefined, nine, rules, strategy, new Random(3));
     const next = plan(first.ring, nine.slice(2), rules, strategy, new Random(4));

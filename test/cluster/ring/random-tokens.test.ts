@@ -1,6 +1,6 @@
-// Virtual nodes with tokens: balance against the bound of Cassandra's token allocator tests,
-// 1 + c * s / (tokens * replicas), c 4 for equal weights and 8 for weights of 25 to 175 %, s 1.5
-// where there are racks; and what moves.
+// The random-tokens strategy: balance and data movement. Balance is checked against the bound of
+// Cassandra's token allocator tests, 1 + c * s / (tokens * replicas). There, c is 4 for equal
+// weights and 8 for weights of 25 to 175 %, and s is 1.5 with racks, otherwise 1.
 
 import { describe, expect, test } from "vitest";
 import { checkLists, checkOwnership } from "../../../cluster/checking/placement.ts";
@@ -18,6 +18,7 @@ const NODES = 40;
 
 interface Cluster {
   readonly name: string;
+  /** The product c * s in the bound. */
   readonly slack: number;
   node(i: number, random: Random): RingNode;
 }
@@ -43,7 +44,7 @@ const CLUSTERS: Cluster[] = [
 ];
 
 describe.each(CLUSTERS)("$name", ({ slack, node }) => {
-  test.each(TOKENS)("%i tokens a node: within the bound, also after loss and growth", (tokens) => {
+  test.each(TOKENS)("%i tokens per node stay within the bound, also after resizing", (tokens) => {
     const random = new Random(tokens);
     const strategy = randomTokens(tokens);
     const rules = { replicas: { a: 3 } };
@@ -64,7 +65,7 @@ describe.each(CLUSTERS)("$name", ({ slack, node }) => {
   });
 });
 
-test("grown one by one from a single node: near the bound all the way", () => {
+test("a ring that grows one node at a time stays near the bound", () => {
   const strategy = randomTokens(16);
   const rules = { replicas: { a: 3 } };
   let last = plan(undefined, weighted([1]), rules, strategy, new Random(1));
@@ -73,24 +74,25 @@ test("grown one by one from a single node: near the bound all the way", () => {
     last = plan(last.ring, weighted(Array(count).fill(1)), rules, strategy, new Random(count));
     heaviest.push(last.imbalance.replicas.heaviest);
   }
-  // The bound is for growth in one go; from one node on it is passed by a little now and then.
+  // Cassandra's bound is for adding all nodes at once. Incremental growth sometimes exceeds it
+  // slightly, so this uses 5 instead of 4.
   expect(Math.max(...heaviest)).toBeLessThanOrEqual(1 + 5 / (16 * 3));
 });
 
-describe("what moves", () => {
+describe("data movement", () => {
   const strategy = randomTokens(16);
   const rules = { replicas: { a: 3 } };
   const nodes = racksOf([3, 3, 3]);
   const { ring } = plan(undefined, nodes, rules, strategy, new Random(1));
 
-  test("a node that joins takes, and nobody else does", () => {
+  test("when a node joins, data moves only to that node, from many others", () => {
     const joined = [...nodes, { id: "new", capacity: 1, rack: "rack0", dc: "a" }];
     const { moves } = plan(ring, joined, rules, strategy, new Random(2));
     expect(new Set(moves.map(({ to }) => to))).toEqual(new Set(["new"]));
     expect(new Set(moves.map(({ from }) => from)).size).toBeGreaterThan(5);
   });
 
-  test("a node that leaves gives to several, and nobody else does", () => {
+  test("when a node leaves, only its data moves, to several other nodes", () => {
     const { moves } = plan(ring, nodes.slice(1), rules, strategy, new Random(2));
     expect(new Set(moves.map(({ from }) => from))).toEqual(new Set([nodes[0]!.id]));
     expect(new Set(moves.map(({ to }) => to)).size).toBeGreaterThan(2);
@@ -106,7 +108,7 @@ describe("what moves", () => {
     expect(movedShare(next.moves)).toBeCloseTo(1 / 9, 2);
   });
 
-  test("a change of capacity adds or takes tokens of that node alone", () => {
+  test("a change of capacity adds or removes tokens of that node only", () => {
     const index = ring.nodes.findIndex(({ id }) => id === nodes[0]!.id);
     for (const [capacity, count] of [
       [2, 32],
@@ -122,7 +124,7 @@ describe("what moves", () => {
   });
 });
 
-test("nodes whose capacity stays keep their tokens, whatever rounding would say", () => {
+test("nodes with unchanged capacity keep their tokens, regardless of rounding", () => {
   const strategy = randomTokens(4);
   const rules = { replicas: { a: 3 } };
   const before = weighted([0.9, 1.1, 0.63, 1.37, 0.62, 1.38]);
@@ -132,7 +134,7 @@ test("nodes whose capacity stays keep their tokens, whatever rounding would say"
 });
 
 describe("many racks and data centres", () => {
-  test("a first node in a rack that every list must have", () => {
+  test("the only node of a new rack is in every preference list if racks equal replicas", () => {
     const strategy = randomTokens(16);
     const rules = { replicas: { a: 3, b: 1 } };
     const two = [...racksOf([3, 3]), ...racksOf([2], "b")];
@@ -146,7 +148,7 @@ describe("many racks and data centres", () => {
     }
   });
 
-  test("no two centres share a token, and too few nodes are told", () => {
+  test("tokens are unique across data centres, and too few nodes are reported", () => {
     const nodes = [...racksOf([2, 2]), ...racksOf([1], "b")];
     const rules = { replicas: { a: 2, b: 3 } };
     const { ring, violations } = plan(undefined, nodes, rules, randomTokens(256), new Random(1));
@@ -155,11 +157,11 @@ describe("many racks and data centres", () => {
   });
 });
 
-test.each([0, 1.5, 4097])("refused: %f tokens a node", (tokens) => {
+test.each([0, 1.5, 4097])("rejects %f tokens per node", (tokens) => {
   expect(() => randomTokens(tokens)).toThrow(expect.objectContaining({ code: "RING_OPTIONS" }));
 });
 
-test("refused: another strategy for a ring that there is", () => {
+test("rejects a different strategy for an existing ring", () => {
   const rules = { replicas: { a: 3 } };
   const { ring } = plan(undefined, racksOf([4]), rules, randomTokens(4), new Random(1));
   expect(() => plan(ring, racksOf([4]), rules, fixedPartitions(16), new Random(1))).toThrow(

@@ -1,4 +1,4 @@
-// Look-ups against a linear search, the spread of keys, and rings as text.
+// Ring lookups compared with a linear search, the distribution of keys, and the text encoding.
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";
@@ -23,7 +23,7 @@ function ringOfTokens(tokens: readonly number[]): Ring {
   });
 }
 
-describe("look-up", () => {
+describe("a ring lookup", () => {
   const random = new Random(1);
   const clustered = Array.from({ length: 200 }, () => 7_000 + random.nextBelow(500));
   const anywhere = Array.from({ length: 300 }, () => random.nextBelow(2 ** 32));
@@ -31,13 +31,13 @@ describe("look-up", () => {
 
   test.each([
     ["one token", [5]],
-    ["one at the end", [2 ** 32 - 1]],
-    ["one at 0", [0]],
-    ["two", [0, 2 ** 32 - 1]],
-    ["a power of two", [2 ** 30 - 1, 2 ** 31 - 1, 3 * 2 ** 30 - 1, 2 ** 32 - 1]],
-    ["all in one place", rising(clustered)],
-    ["anywhere", rising(anywhere)],
-  ])("is the first token at or after the position, or the first of all: %s", (_, tokens) => {
+    ["one token at the end", [2 ** 32 - 1]],
+    ["one token at 0", [0]],
+    ["two tokens", [0, 2 ** 32 - 1]],
+    ["four evenly spaced tokens", [2 ** 30 - 1, 2 ** 31 - 1, 3 * 2 ** 30 - 1, 2 ** 32 - 1]],
+    ["clustered tokens", rising(clustered)],
+    ["random tokens", rising(anywhere)],
+  ])("finds the first token at or after the position, wrapping around: %s", (_, tokens) => {
     const ring = ringOfTokens(tokens);
     const positions = [0, 2 ** 31, 2 ** 32 - 1, ...tokens];
     for (const token of tokens) positions.push(Math.max(0, token - 1), (token + 1) % 2 ** 32);
@@ -48,7 +48,7 @@ describe("look-up", () => {
     }
   });
 
-  test("sizes add up to the whole ring", () => {
+  test("covers the entire ring: the vnode sizes add up to 2^32", () => {
     for (const tokens of [[5], rising(anywhere)]) {
       const ring = ringOfTokens(tokens);
       const sum = tokens.reduce((total, _, vnode) => total + ring.sizeOf(vnode), 0);
@@ -57,18 +57,18 @@ describe("look-up", () => {
   });
 });
 
-describe("what is no key, position or rule", () => {
+describe("invalid input", () => {
   const ring = ringOfTokens([10, 20]);
 
-  test.each([-1, 2 ** 32, 1.5, Number.NaN])("position %d is an assertion", (position) => {
+  test.each([-1, 2 ** 32, 1.5, Number.NaN])("position %d fails an assertion", (position) => {
     expect(() => ring.lookup(position)).toThrow("an integer from 0 to 2^32 - 1");
   });
 
-  test("a text is no key", () => {
-    expect(() => positionOf("key" as unknown as Uint8Array)).toThrow("a key is bytes");
+  test("a string is rejected as a key", () => {
+    expect(() => positionOf("key" as unknown as Uint8Array)).toThrow("a key must be a Uint8Array");
   });
 
-  test.each([{}, { a: 0, b: 0 }, "3", null])("the rule %j gives nobody a copy", (rule) => {
+  test.each([{}, { a: 0, b: 0 }, "3", null])("the replication rule %j is rejected", (rule) => {
     const given = rule as unknown as Record<string, number>;
     const refused = expect.objectContaining({ code: "RING_RULES" });
     expect(() => new PreferenceLists(ring, given)).toThrow(refused);
@@ -82,7 +82,7 @@ describe("keys spread evenly", () => {
   const keysOf = (count: number) =>
     Array.from({ length: count }, (_, i) => new TextEncoder().encode(`user${i}`));
 
-  // Voldemort's balance tests: nodes, tokens a node, requests, replicas.
+  // The cases of Voldemort's balance tests: nodes, tokens per node, requests, replicas.
   test.each([
     [2, 10, 1000, 2],
     [6, 100, 1000, 3],
@@ -105,7 +105,7 @@ describe("keys spread evenly", () => {
     expect(chiSquareP(copies, even)).toBeGreaterThanOrEqual(0.05);
   });
 
-  test("and those of one partition do in the hash of the engines", () => {
+  test("the keys of one partition are also uniform under the engines' hash", () => {
     const first = new Array<number>(64).fill(0);
     const last = new Array<number>(64).fill(0);
     for (const key of keysOf(200_000)) {
@@ -118,11 +118,11 @@ describe("keys spread evenly", () => {
   });
 });
 
-describe("as text", () => {
+describe("the text encoding of a ring", () => {
   const nodes = [...racksOf([2, 1]), ...racksOf([1], "b")];
   const rules = { replicas: { a: 2, b: 1 } };
 
-  test.each([fixedPartitions(16), randomTokens(8)])("$name: there and back", (strategy) => {
+  test.each([fixedPartitions(16), randomTokens(8)])("round-trips for $name", (strategy) => {
     const { ring } = plan(undefined, nodes, rules, strategy, new Random(1));
     const text = encodeRing(ring);
     const back = decodeRing(text);
@@ -131,7 +131,7 @@ describe("as text", () => {
     for (let i = 0; i < 100; i++) expect(back.lookup(i * 4e7)).toBe(ring.lookup(i * 4e7));
   });
 
-  test("any text is refused, or is a ring", () => {
+  test("is either rejected or decodes to a valid ring when fuzzed", () => {
     const { ring } = plan(undefined, nodes, rules, fixedPartitions(16), new Random(1));
     fuzz({
       samples: [Buffer.from(encodeRing(ring))],
@@ -147,7 +147,7 @@ describe("as text", () => {
 
   const parts = () =>
     JSON.parse(encodeRing(ringOf(racksOf([2]), ["a0-0", "a0-1", "a0-0", "a0-1"])));
-  test("is readable", () => {
+  test("is human-readable JSON", () => {
     expect(parts()).toEqual({
       format: 1,
       epoch: 1,
@@ -162,22 +162,22 @@ describe("as text", () => {
   });
 
   test.each([
-    ["no JSON", "{"],
-    ["no object", "null"],
-    ["another format", { ...parts(), format: 2 }],
-    ["no epoch", { ...parts(), epoch: 0 }],
+    ["invalid JSON", "{"],
+    ["a value that is not an object", "null"],
+    ["an unsupported format", { ...parts(), format: 2 }],
+    ["epoch 0", { ...parts(), epoch: 0 }],
     ["an unknown strategy", { ...parts(), strategy: "toString" }],
-    ["nodes that are none", { ...parts(), nodes: [null, 1] }],
+    ["nodes that are not objects", { ...parts(), nodes: [null, 1] }],
     ["a node without capacity", { ...parts(), nodes: [{ id: "a", rack: "r", dc: "d" }] }],
     ["nodes out of order", { ...parts(), nodes: parts().nodes.reverse() }],
-    ["a token too many", { ...parts(), tokens: [...parts().tokens, 2 ** 32] }],
-    ["a fraction for a token", { ...parts(), tokens: [0.5, 1, 2, 3] }],
-    ["tokens that do not rise", { ...parts(), tokens: [1, 1, 2, 3] }],
+    ["an extra token", { ...parts(), tokens: [...parts().tokens, 2 ** 32] }],
+    ["a fractional token", { ...parts(), tokens: [0.5, 1, 2, 3] }],
+    ["tokens that are not strictly ascending", { ...parts(), tokens: [1, 1, 2, 3] }],
     ["no tokens", { ...parts(), tokens: [], owners: [] }],
-    ["an owner too few", { ...parts(), owners: [0, 1, 0] }],
-    ["an owner that is not there", { ...parts(), owners: [0, 1, 0, 2] }],
+    ["fewer owners than tokens", { ...parts(), owners: [0, 1, 0] }],
+    ["an owner index out of range", { ...parts(), owners: [0, 1, 0, 2] }],
     ["no owners", { ...parts(), owners: undefined }],
-  ])("refused: %s", (_, text) => {
+  ])("is rejected if it has %s", (_, text) => {
     const given = typeof text === "string" ? text : JSON.stringify(text);
     expect(() => decodeRing(given)).toThrow(expect.objectContaining({ code: "RING_TEXT" }));
   });

@@ -1,4 +1,5 @@
-// The floor beside the best of all placements, on circles that are small enough to try every one.
+// Compares the lower bound of a placement's score with the best of all placements, on rings that
+// are small enough for an exhaustive search.
 
 import { expect, test } from "vitest";
 import {
@@ -12,7 +13,7 @@ import { Random } from "../../../workloads/random.ts";
 
 const NODES = 3;
 
-/** Bounds around the counts of a placement that exists, so that there is one. */
+/** Draws count limits around an actual placement, so that at least one placement satisfies them. */
 function drawShape(random: Random): CircleConstraints {
   const size = 3 + random.nextBelow(5);
   const counts = new Int32Array(NODES);
@@ -30,7 +31,7 @@ function drawShape(random: Random): CircleConstraints {
   };
 }
 
-/** Fewest conflicts, and fewest moves, of all placements within the bounds. */
+/** Returns the fewest conflicts and the fewest moves of all placements within the limits. */
 function bestOf(shape: CircleConstraints) {
   const size = shape.previousOwners.length;
   const best = { conflicts: Number.POSITIVE_INFINITY, moves: Number.POSITIVE_INFINITY };
@@ -49,13 +50,13 @@ function bestOf(shape: CircleConstraints) {
   return best;
 }
 
-test("no placement is better, and most often one is as good", () => {
+test("no placement beats the lower bound, and in most cases one reaches it", () => {
   let reached = 0;
   for (let seed = 1; seed <= 60; seed++) {
     const shape = drawShape(new Random(seed));
     const floor = computeScoreLowerBound(shape);
     const best = bestOf(shape);
-    const label = `seed ${seed}: floor ${JSON.stringify(floor)}, best ${JSON.stringify(best)}`;
+    const label = `seed ${seed}: bound ${JSON.stringify(floor)}, best ${JSON.stringify(best)}`;
     expect(floor.conflicts, label).toBeLessThanOrEqual(best.conflicts);
     expect(floor.moves, label).toBeLessThanOrEqual(best.moves);
     if (!isBetterScore(floor, best)) reached++;

@@ -1,5 +1,6 @@
-// The walk against the vectors of others: Voldemort's routing, Riak's stand-ins, and Cassandra's
-// placements, these against a second algorithm that looks at each data centre by itself.
+// Checks the ring walk that builds preference lists against test vectors of other systems:
+// Voldemort's routing, Riak's fallback nodes, and Cassandra's placements. The Cassandra cases are
+// compared with a second algorithm that handles each data centre separately.
 
 import { describe, expect, test } from "vitest";
 import { activeList, fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
@@ -28,8 +29,9 @@ function ringOfTokens(tokens: readonly Token[]): Ring {
 }
 
 /**
- * By data centre: its nodes in the order of the ring; the first of each rack, then the others. With
- * more replicas than racks only the order within the list may differ from the walk.
+ * The reference algorithm for one data centre. It takes the nodes in ring order: the first of each
+ * rack, and then the rest. With more replicas than racks, its result may differ from the walk in
+ * order only.
  */
 function oracle(rising: readonly Token[], rule: ReplicationRule, position: number, dc: string) {
   const around = [
@@ -84,13 +86,13 @@ describe("Voldemort: ConsistentRoutingStrategyTest", () => {
     [14, 3, [0, 4, 3]],
     [4, 3, [5, 2, 4]],
     [16, 3, [3, 2, 1]],
-  ])("partition %i, %i replicas: nodes %j", (partition, replicas, expected) => {
+  ])("partition %i with %i replicas is placed on nodes %j", (partition, replicas, expected) => {
     const lists = new PreferenceLists(ring, { a: replicas });
     expect(lists.at(partition).nodes).toEqual(expected.map((node) => nodes[node]!.id));
   });
 });
 
-describe("Riak: four_node_test, with no node twice", () => {
+describe("Riak: four_node_test, except that no node is used twice", () => {
   const nodes = racksOf([4]).map((node, i) => ({ ...node, id: "abcd"[i]! }));
   const ring = ringOf(nodes, [..."abcdabcd"]);
   const list = new PreferenceLists(ring, { a: 3 }).at(0);
@@ -101,16 +103,19 @@ describe("Riak: four_node_test, with no node twice", () => {
     ["ab", ["c"], ["d for a"], ["b"]],
     ["cd", ["a", "b"], [], ["c"]],
     ["abcd", [], [], ["a", "b", "c"]],
-  ])("down: %s", (down, up, standIns, unfilled) => {
-    const active = activeList(ring, 0, list, (node) => !down.includes(node));
-    const told = active.replicas.map(({ node, standsInFor }) => {
-      return standsInFor === undefined ? node : `${node} for ${standsInFor}`;
-    });
-    expect(told).toEqual([...up, ...standIns]);
-    expect(active.unfilled).toEqual(unfilled);
-  });
+  ])(
+    'chooses replicas and fallbacks when the nodes "%s" are down',
+    (down, up, standIns, unfilled) => {
+      const active = activeList(ring, 0, list, (node) => !down.includes(node));
+      const told = active.replicas.map(({ node, standsInFor }) => {
+        return standsInFor === undefined ? node : `${node} for ${standsInFor}`;
+      });
+      expect(told).toEqual([...up, ...standIns]);
+      expect(active.unfilled).toEqual(unfilled);
+    },
+  );
 
-  test("a node of another data centre stands in for nobody", () => {
+  test("a node in another data centre is never used as a fallback", () => {
     const both = [...racksOf([2]), ...racksOf([2], "b")];
     const ring = ringOf(both, ["a0-0", "b0-0", "a0-1", "b0-1"]);
     const list = new PreferenceLists(ring, { a: 1, b: 2 }).at(0);
@@ -126,7 +131,7 @@ describe("Riak: four_node_test, with no node twice", () => {
 describe("Cassandra: NetworkTopologyStrategyTest", () => {
   const node = (id: string, dc: string, rack: string): RingNode => ({ id, capacity: 1, rack, dc });
 
-  test("(a) three data centres, six replicas", () => {
+  test("(a) three data centres and six replicas match the reference", () => {
     const tokens = Object.entries({
       dc1: ["123", "234", "345", "90A"],
       dc2: ["789", "890", "ABC"],
@@ -146,7 +151,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
     }
   });
 
-  test("(b) 896 nodes in 14 racks, fourteen replicas", () => {
+  test("(b) 896 nodes in 14 racks with 14 replicas match the reference", () => {
     const racks = { dc0: 2, dc1: 4, dc2: 8 };
     const tokens: Token[] = [];
     for (const [dc, [name, count]] of Object.entries(racks).entries()) {
@@ -165,7 +170,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
     }
   });
 
-  test("(c) 100 nodes of 64 tokens in random racks of five data centres", () => {
+  test("(c) 100 nodes of 64 tokens in five data centres match the reference", () => {
     const counts = [1, 3, 5, 5, 5];
     const rule = Object.fromEntries(counts.map((replicas, dc) => [`dc${dc}`, replicas]));
     for (let seed = 1; seed <= 10; seed++) {
@@ -187,7 +192,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
   });
 });
 
-test("fewer nodes than replicas: said for each data centre, and nobody is given twice", () => {
+test("missing replicas are reported per data centre, and no node is listed twice", () => {
   const ring = ringOf([...racksOf([2]), ...racksOf([1], "b")], ["a0-0", "b0-0", "a0-1", "a0-0"]);
   const lists = new PreferenceLists(ring, { a: 3, b: 1, c: 2 });
   for (let vnode = 0; vnode < 4; vnode++) {

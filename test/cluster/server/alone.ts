@@ -1,4 +1,4 @@
-// A cluster of one node, within this process.
+// Starts a single-node cluster inside the test process.
 
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";

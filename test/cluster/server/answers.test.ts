@@ -1,5 +1,5 @@
-// Answers to clients of other languages, which take 4 MiB a message unless their option says more,
-// and choose ids as they like.
+// Responses to gRPC clients in other languages. Such clients accept messages of up to 4 MiB unless
+// configured otherwise, and may choose any operation ids.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -25,7 +25,7 @@ import {
 import { startAlone } from "./alone.ts";
 
 const KEY_VALUE = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
-/** Together larger than one message, and not divided evenly by it. */
+/** Together the values exceed one message, and do not fill a whole number of messages. */
 const VALUES = 100;
 const VALUE_BYTES = 60_000;
 const HUGE_BYTES = 5 * 1024 * 1024;
@@ -33,9 +33,9 @@ const HUGE = Buffer.from("huge");
 
 let dir = "";
 let node: NodeProcess;
-/** With the options that all clients begin with. */
+/** A client with the default gRPC options. */
 let plain: Client;
-/** Takes messages of any size. */
+/** A client that accepts messages of any size. */
 let raised: Client;
 
 const keyOf = (i: number): Buffer => Buffer.from(`key${String(i).padStart(3, "0")}`);
@@ -80,7 +80,7 @@ function call<T>(
   });
 }
 
-/** Each operation in a message of its own; resolves when all have their answer. */
+/** Sends each operation in its own message, and resolves when all results have arrived. */
 function session(
   client: Client,
   operations: BatchRequest["operations"],
@@ -105,7 +105,7 @@ const getOf = (id: number | string, key: Buffer) => {
 const gets = Array.from({ length: VALUES }, (_, i) => getOf(i, keyOf(i)));
 
 describe("a client with default options", () => {
-  test("scans all keys, page after page", async () => {
+  test("can scan all keys, page by page", async () => {
     const keys: string[] = [];
     let from: Uint8Array | undefined = Buffer.from("key");
     let pages = 0;
@@ -120,7 +120,7 @@ describe("a client with default options", () => {
     expect(pages).toBe(2);
   });
 
-  test("has all answers of a session", async () => {
+  test("receives every result of a session", async () => {
     const results = await session(plain, [...gets, getOf("18446744073709551615", keyOf(1))]);
     const byId = new Map(results.map((result) => [result.id, result]));
     expect(byId.size).toBe(VALUES + 1);
@@ -128,39 +128,39 @@ describe("a client with default options", () => {
     expect(byId.get("18446744073709551615")!.get!.values[0]!.length).toBe(VALUE_BYTES);
   });
 
-  test("is told what is wrong with a request, however long that is", async () => {
+  test("receives the error for an invalid request, even if it would be very long", async () => {
     const request = { keyspace: "x".repeat(200_000), key: keyOf(1) };
-    const message = expect.stringContaining("there is no keyspace");
+    const message = expect.stringContaining("unknown keyspace");
     await expect(call(plain, "Get", request)).rejects.toMatchObject({ message });
   });
 });
 
-describe("a client that takes larger messages has them without a word", () => {
-  test("a value", async () => {
+describe("a client with a raised message limit that it does not declare", () => {
+  test("receives a large value", async () => {
     const { values } = await call<GetResponse>(raised, "Get", { key: HUGE });
     expect(values[0]!.length).toBe(HUGE_BYTES);
   });
 
-  test("a batch", async () => {
+  test("receives a large batch response", async () => {
     const request = { operations: [...gets, getOf(VALUES, HUGE)] };
     const { results } = await call<BatchResponse>(raised, "Batch", request);
     expect(results.every(({ get }) => get?.values.length === 1)).toBe(true);
   });
 
-  test("an answer of a session", async () => {
+  test("receives a large result in a session", async () => {
     const results = await session(raised, [...gets, getOf(VALUES, HUGE)]);
     expect(results.every(({ get }) => get?.values.length === 1)).toBe(true);
   });
 });
 
-describe("a client that says what it takes", () => {
+describe("a client that declares its message size limit", () => {
   const saying = (size: string): Metadata => {
     const metadata = new Metadata();
     metadata.set("ringbench-message-bytes-max", size);
     return metadata;
   };
 
-  test("has as much of a batch as fits, and is told of every write", async () => {
+  test("receives as many batch results as fit, and the result of every write", async () => {
     const write = { id: VALUES, put: { key: Buffer.from("w"), value: Buffer.from("v") } };
     const request = { operations: [getOf("huge", HUGE), ...gets, write].map(numbered) };
     const metadata = saying(String(4 * 1024 * 1024));
@@ -174,7 +174,7 @@ describe("a client that says what it takes", () => {
     expect(results.at(-1)!.write).toBeDefined();
   });
 
-  test("has an error for the answer of a session that cannot fit, and all others", async () => {
+  test("receives an error for a session result that cannot fit, and all the rest", async () => {
     const results = await session(plain, [...gets, getOf(VALUES, HUGE)], saying("4194304"));
     const failed = results.filter(({ failure }) => failure !== undefined);
     expect(failed).toMatchObject([
@@ -189,14 +189,16 @@ describe("a client that says what it takes", () => {
     expect(results).toHaveLength(VALUES + 1);
   });
 
-  test("is told when that is no size", async () => {
+  test("receives an error if the declared limit is not a number of bytes", async () => {
     const metadata = saying("4 MiB");
     const asked = call<BatchResponse>(raised, "Batch", { operations: gets }, metadata);
-    await expect(asked).rejects.toThrow("ringbench-message-bytes-max is 4 MiB");
+    await expect(asked).rejects.toThrow(
+      'invalid value "4 MiB" for metadata ringbench-message-bytes-max',
+    );
   });
 });
 
-/** By its place. */
+/** Sets the id of an operation to its index. */
 function numbered<T>(operation: T, id: number): T & { readonly id: number } {
   return { ...operation, id };
 }

@@ -1,5 +1,5 @@
-// Who connects to a node and does not behave: each is sent away, and nobody else notices. Time
-// passes when a test says so.
+// Misbehaving peers are disconnected without affecting other clients. Timers fire only when a test
+// triggers them.
 
 import http2 from "node:http2";
 import net from "node:net";
@@ -18,13 +18,13 @@ const SETTINGS = "\0\0\0\x04\0\0\0\0\0";
 const CONNECTIONS_MAX = 3;
 const MESSAGE_BYTES_MAX = 1000;
 const POST = { ":method": "POST", te: "trailers", "content-type": "application/grpc" };
-/** An empty request as gRPC sends it: not compressed, of 0 bytes. */
+/** An empty gRPC message: uncompressed, with length 0. */
 const EMPTY = Buffer.alloc(5);
 
-/** Timers that go off when they are told to, all at once. */
+/** Timers that all fire when `fireAll` is called, regardless of their delay. */
 class HandTimers implements NodeTimers {
   readonly #due = new Set<() => void>();
-  /** How many there were. */
+  /** The number of timers that have been set so far. */
   count = 0;
 
   after(_delayMs: number, callback: () => void): () => void {
@@ -74,7 +74,7 @@ async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
 }
 
-/** Connects, says this, and waits to be sent away. */
+/** Connects, sends `data`, fires the timers, and waits for the server to close the connection. */
 async function endOf(said: string): Promise<string> {
   const socket = net.connect(port, "127.0.0.1");
   closings.push(() => socket.destroy());
@@ -85,7 +85,7 @@ async function endOf(said: string): Promise<string> {
   await until(() => timers.count > 0 || socket.destroyed);
   timers.pass();
   await closed;
-  return "sent away";
+  return "disconnected";
 }
 
 interface Answer {
@@ -100,7 +100,7 @@ function session(): http2.ClientHttp2Session {
   return opened;
 }
 
-/** @param isWhole False: the request is begun and never ended. */
+/** @param isComplete If false, the request is started but never ended. */
 async function call(
   on: http2.ClientHttp2Session,
   path: string,
@@ -129,21 +129,24 @@ async function call(
   });
 }
 
-describe("sent away in time are those who", () => {
+describe("the server disconnects peers that", () => {
   test.each([
-    ["say nothing", ""],
-    ["begin to speak HTTP/2 and stop", PREFACE.slice(0, 9)],
-    ["speak HTTP/2 and ask for nothing", PREFACE + SETTINGS],
-    ["send the head of a call and stop in it", `${PREFACE}${SETTINGS}\0\x40\0\x01\0\0\0\0\x01ab`],
-    ["speak HTTP/1", "GET / HTTP/1.1\r\nhost: here\r\n\r\n"],
-    ["speak TLS where there is none", "\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03"],
-    ["send noise", "\xff".repeat(3000)],
+    ["send nothing", ""],
+    ["send only part of the HTTP/2 preface", PREFACE.slice(0, 9)],
+    ["complete the HTTP/2 handshake but send no request", PREFACE + SETTINGS],
+    [
+      "stop in the middle of the request headers",
+      `${PREFACE}${SETTINGS}\0\x40\0\x01\0\0\0\0\x01ab`,
+    ],
+    ["use HTTP/1", "GET / HTTP/1.1\r\nhost: here\r\n\r\n"],
+    ["use TLS on a plaintext port", "\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03"],
+    ["send garbage", "\xff".repeat(3000)],
   ])("%s", async (_, said) => {
-    expect(await endOf(said)).toBe("sent away");
+    expect(await endOf(said)).toBe("disconnected");
     expect((await call(session(), HEALTH, EMPTY)).status).toBe("0");
   });
 
-  test("stop in the middle of TLS, or have no certificate", async () => {
+  test("stop during the TLS handshake, or have no certificate", async () => {
     const ca = await createAuthority("c", wallClockMs(), 1);
     const own = await signCredential(
       ca,
@@ -151,7 +154,7 @@ describe("sent away in time are those who", () => {
       ...([wallClockMs(), 1] as const),
     );
     await open({ ca: ca.cert, ...own });
-    expect(await endOf("\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03")).toBe("sent away");
+    expect(await endOf("\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03")).toBe("disconnected");
     const stranger = http2.connect(`https://127.0.0.1:${port}`, { rejectUnauthorized: false });
     closings.push(() => stranger.destroy());
     stranger.on("error", () => {});
@@ -159,14 +162,14 @@ describe("sent away in time are those who", () => {
   });
 });
 
-test("who has called once may be silent", async () => {
+test("a client that has made a call may stay idle", async () => {
   const client = session();
   expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
   timers.pass();
   expect((await call(client, HEALTH, EMPTY)).status).toBe("0");
 });
 
-test("one connection too many is closed at once, until one has gone", async () => {
+test("connections over the limit are closed at once, until another one is closed", async () => {
   const open = Array.from({ length: CONNECTIONS_MAX }, session);
   for (const each of open) expect((await call(each, HEALTH, EMPTY)).status).toBe("0");
   const more = session();
@@ -180,7 +183,7 @@ test("one connection too many is closed at once, until one has gone", async () =
   expect(answer.status).toBe("0");
 });
 
-test("the silent make place for who comes, the longest silent first", async () => {
+test("the oldest connection without a call is evicted for a new one", async () => {
   const silent = Array.from({ length: CONNECTIONS_MAX }, () => net.connect(port, "127.0.0.1"));
   for (const each of silent) closings.push(() => each.destroy());
   await until(() => timers.count === CONNECTIONS_MAX);
@@ -190,7 +193,7 @@ test("the silent make place for who comes, the longest silent first", async () =
   expect(silent[1]!.destroyed).toBe(false);
 });
 
-test("messages that do not come whole share the room that there is for clients", async () => {
+test("partially received messages share one memory budget for all clients", async () => {
   const client = session();
   const begin = (length: number): http2.ClientHttp2Stream => {
     const stream = client.request({ ...POST, ":path": HEALTH });
@@ -201,7 +204,7 @@ test("messages that do not come whole share the room that there is for clients",
     return stream;
   };
   const first = begin(400);
-  // One for the connection, which has ended then, and one for each call.
+  // One timer was set for the connection, and one is set for each call.
   await until(() => timers.count === 2);
   const second = begin(200);
   await new Promise((resolve) => second.once("close", resolve));
@@ -217,7 +220,7 @@ test("messages that do not come whole share the room that there is for clients",
   expect(third.closed).toBe(false);
 });
 
-test("clients leave places for nodes", async () => {
+test("some connections are reserved for nodes", async () => {
   await open(undefined, 8);
   server.servePeers({ accept: (stream) => stream.end() });
   const clients = Array.from({ length: 7 }, session);
@@ -232,27 +235,27 @@ test("clients leave places for nodes", async () => {
   expect((await call(clients[0]!, HEALTH, EMPTY)).status).toBe("0");
 });
 
-describe("a call is refused", () => {
-  test("whose request does not come whole in time", async () => {
+describe("a call is rejected", () => {
+  test("if its request is not fully received in time", async () => {
     const answer = call(session(), HEALTH, EMPTY.subarray(0, 3), false);
-    // One for the connection, and one for the call.
+    // One timer is set for the connection, and one for the call.
     await until(() => timers.count === 2);
     timers.pass();
     expect(await answer).toMatchObject({ status: "4" });
   });
 
-  test("that says it is larger than any may be, before it comes", async () => {
+  test("if it announces an oversized message, before the message arrives", async () => {
     const head = Buffer.alloc(5);
     head.writeUInt32BE(2 ** 30, 1);
     expect(await call(session(), HEALTH, head, false)).toMatchObject({ status: "8" });
   });
 
-  test("whose request is none", async () => {
+  test("if its request cannot be decoded", async () => {
     const noise = Buffer.from([0, 0, 0, 0, 3, 0xff, 0xff, 0xff]);
     expect(await call(session(), HEALTH, noise)).toMatchObject({ status: "13" });
   });
 
-  test("for what nobody does here", async () => {
+  test("if its method is not implemented", async () => {
     const answer = await call(session(), "/ringbench.v1.KeyValue/Destroy", EMPTY);
     expect(answer).toMatchObject({ status: "12" });
   });

@@ -1,4 +1,4 @@
-// Certificates as their owners make them, and as verifiers take them.
+// The certificates that `ringbench certs` creates: their validity periods and key identifiers.
 
 import "reflect-metadata";
 import fs from "node:fs";
@@ -35,35 +35,35 @@ function read(name: string): X509Certificate {
 }
 
 function daysOf({ notBefore, notAfter }: X509Certificate): number {
-  // It begins a day before it is made.
+  // A certificate is backdated by one day.
   return Math.round((notAfter.getTime() - notBefore.getTime()) / DAY_MS) - 1;
 }
 
 describe("a certificate", () => {
-  test("holds for a year, and its authority for ten, unless told", async () => {
+  test("is valid for one year by default, and its CA for ten", async () => {
     expect(await certs("node", "n1", "--hosts", "10.0.0.1")).toMatchObject({ exit: 0, err: "" });
     expect([daysOf(read("ca.pem")), daysOf(read("n1.pem"))]).toEqual([3650, 365]);
   });
 
-  test("does not outlive its authority, and says when that ends first", async () => {
+  test("does not outlive its CA, and the command warns about that", async () => {
     const { exit, err } = await certs("client", "alice", "--authority-days", "30");
     const { notAfter } = read("ca.pem");
     expect(exit).toBe(0);
-    expect(err).toContain(`alice.pem ends on ${notAfter.toISOString().slice(0, 10)}, before`);
+    expect(err).toContain(`alice.pem expires on ${notAfter.toISOString().slice(0, 10)}, sooner`);
     expect(read("alice.pem").notAfter).toEqual(notAfter);
   });
 
-  test("is not made by an authority that has ended", async () => {
+  test("is not issued by an expired CA", async () => {
     const authority = await createAuthority("c", Date.UTC(2020, 0, 1), 1);
     fs.writeFileSync(path.join(dir, "ca.pem"), authority.cert);
     fs.writeFileSync(path.join(dir, "ca-key.pem"), authority.key);
     const { exit, err } = await certs("client", "alice");
     expect(exit).toBe(64);
-    expect(err).toContain("ca.pem has ended on 2020-01-02: make a new authority");
+    expect(err).toContain("ca.pem expired on 2020-01-02: create a new CA");
     expect(fs.existsSync(path.join(dir, "alice.pem"))).toBe(false);
   });
 
-  test("names its key, and that of its authority as the authority does", async () => {
+  test("has its own key identifier, and that of its CA", async () => {
     const authority = await createAuthority("c", 0, 1);
     const made = new X509Certificate((await signCredential(authority, ALICE, 0, 1)).cert);
     const idOf = (it: X509Certificate) => it.getExtension(SubjectKeyIdentifierExtension)?.keyId;

@@ -1,5 +1,5 @@
-// Two clusters that serve at the same address, one after the other: who asks for one by its name
-// does not get the other.
+// Two clusters use the same address, one after the other. A client that names one of them must not
+// reach the other.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -22,7 +22,9 @@ import { clientWorld, startAlone } from "./alone.ts";
 const KEY = new TextEncoder().encode("k");
 const REFUSED = {
   code: "CLUSTER_REFUSED",
-  message: expect.stringContaining("cluster amber serves here, not basalt: start basalt again"),
+  message: expect.stringContaining(
+    "this address belongs to cluster amber, not basalt: restart cluster basalt",
+  ),
 };
 
 let dir = "";
@@ -42,7 +44,7 @@ afterAll(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** A call as that of any gRPC client; its error, or undefined. */
+/** Calls Get as a plain gRPC client would. Resolves to the error, or null on success. */
 function get(metadata: Metadata): Promise<ServiceError | null> {
   const client = new Client(node.address, credentials.createInsecure());
   const { Get } = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
@@ -64,7 +66,7 @@ function get(metadata: Metadata): Promise<ServiceError | null> {
 }
 
 describe("a client that names its cluster", () => {
-  test("is refused by another, whatever it asks", async () => {
+  test("is rejected by another cluster, for every kind of request", async () => {
     const place = `basalt@${node.address}`;
     await expect(connect(clientWorld("c"), { addresses: [place] })).rejects.toMatchObject(REFUSED);
     const admin = new AdminClient(place, wallClockMs);
@@ -77,7 +79,7 @@ describe("a client that names its cluster", () => {
     expect(error!.metadata.get("ringbench-code")).toEqual(["CLUSTER_REFUSED"]);
   });
 
-  test("is served by its own, as is one that names none", async () => {
+  test("is served by that cluster, as is a client that names no cluster", async () => {
     for (const place of [`amber@${node.address}`, node.address]) {
       const { client, close } = await connect(clientWorld("c"), { addresses: [place] });
       await client.put("data", KEY, KEY);
@@ -89,7 +91,7 @@ describe("a client that names its cluster", () => {
     expect(await get(new Metadata())).toBeNull();
   });
 
-  test("may have several addresses, of which the first of its cluster will do", async () => {
+  test("may list several addresses, and uses the first that matches", async () => {
     const addresses = [`basalt@${node.address}`, `amber@${node.address}`];
     const { client, close } = await connect(clientWorld("c"), { addresses });
     expect((await client.get("data", KEY)).values).toContainEqual(KEY);
@@ -97,7 +99,7 @@ describe("a client that names its cluster", () => {
   });
 });
 
-test("a client that has met a cluster does not go on with another", async () => {
+test("a connected client does not switch to another cluster at the same address", async () => {
   const options = { addresses: [node.address], attemptTimeoutMs: 50, timeoutMs: 2000 };
   const { client, close } = await connect(clientWorld("c"), options);
   await client.put("data", KEY, KEY);

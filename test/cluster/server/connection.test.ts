@@ -1,5 +1,5 @@
-// What one connection to a node carries: how much may be on its way to it, and how many calls may
-// end at their deadlines until the node takes them for an attack.
+// The limits of one connection to a node: its flow-control window, and how many calls may be
+// cancelled at their deadlines before the node treats the resets as an attack.
 
 import { once } from "node:events";
 import http2 from "node:http2";
@@ -15,14 +15,14 @@ const REST = { te: "trailers", "content-type": "application/grpc" };
 const POST = { ":method": "POST", ...REST };
 const GET = "/ringbench.v1.KeyValue/Get";
 const CANCEL = http2.constants.NGHTTP2_CANCEL;
-/** An empty request as gRPC sends it: not compressed, of 0 bytes. */
+/** An empty gRPC message: uncompressed, with length 0. */
 const EMPTY = Buffer.alloc(5);
-/** As many as one connection may have open. */
+/** The maximum number of concurrent calls on one connection. */
 const CALLS = 4096;
 
 let server: GrpcServer;
 let port = 0;
-/** Calls that came, and that nobody answers. */
+/** The number of calls received. The server never responds to them. */
 let calls = 0;
 
 beforeEach(async () => {
@@ -51,7 +51,7 @@ async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
 }
 
-/** A stream of frames, once the node has answered its greeting. */
+/** Opens a Link stream, and resolves once the node has responded to its greeting. */
 async function link(on: http2.ClientHttp2Session, address: string) {
   const greeting = encodeGreeting({
     cluster: "c",
@@ -69,7 +69,7 @@ async function link(on: http2.ClientHttp2Session, address: string) {
 test.each([
   ["node", "127.0.0.1:1"],
   ["client", ""],
-])("a stream of a %s has the same window in both directions", async (_, address) => {
+])("a %s's stream has the same flow-control window in both directions", async (_, address) => {
   const session = http2.connect(`http://127.0.0.1:${port}`);
   await link(session, address);
   const { "grpc-node.flow_control_window": bytes } = CHANNEL_OPTIONS;
@@ -78,7 +78,7 @@ test.each([
   session.destroy();
 });
 
-test("calls that end at their deadlines, all at once, end no others", async () => {
+test("cancelling many calls at once does not close other streams", async () => {
   const session = http2.connect(`http://127.0.0.1:${port}`);
   session.on("error", () => {});
   const beside = await link(session, "");
@@ -92,14 +92,14 @@ test("calls that end at their deadlines, all at once, end no others", async () =
   for (const stream of open) stream.close(CANCEL);
   await until(() => open.every(({ closed }) => closed));
   await new Promise((resolve) => session.ping(resolve));
-  expect({ isOpen: !session.destroyed, isBesideOpen: !beside.closed }).toEqual({
+  expect({ isOpen: !session.destroyed, isLinkOpen: !beside.closed }).toEqual({
     isOpen: true,
-    isBesideOpen: true,
+    isLinkOpen: true,
   });
   session.destroy();
 });
 
-test("who does nothing but reset is sent away", async () => {
+test("a peer that floods the connection with resets is disconnected", async () => {
   const socket = net.connect(port, "127.0.0.1");
   socket.on("error", () => {});
   const said: Buffer[] = [];
@@ -107,15 +107,16 @@ test("who does nothing but reset is sent away", async () => {
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   socket.write(Buffer.concat([frame(4, 0, 0, Buffer.alloc(0)), frame(1, 4, 1, HEADERS)]));
-  // Ten times as many as calls may be open. They come at once, however busy this machine is.
+  // Send ten times as many resets as calls may be open, in one write, so that they arrive at once
+  // even on a busy machine.
   const reset = frame(3, 0, 1, Buffer.from([0, 0, 0, CANCEL]));
   socket.write(Buffer.alloc(10 * CALLS * reset.length, reset));
   await closed;
-  // What a node says last is why it closes the connection.
+  // The last byte that the node sends is the error code with which it closes the connection.
   expect(said.at(-1)!.at(-1)).toBe(http2.constants.NGHTTP2_INTERNAL_ERROR);
 });
 
-/** Of HTTP/2 (RFC 9113, section 4.1). */
+/** Encodes an HTTP/2 frame (RFC 9113, section 4.1). */
 function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
@@ -125,7 +126,7 @@ function frame(type: number, flags: number, stream: number, payload: Buffer): Bu
   return Buffer.concat([head, payload]);
 }
 
-/** Of a call (RFC 7541): POST, http, and literals for the rest. */
+/** The HPACK-encoded headers of a call (RFC 7541): indexed POST and http, then literal fields. */
 const HEADERS = Buffer.concat([
   Buffer.from([0x83, 0x86]),
   ...Object.entries({ ":authority": "h", ":path": GET, ...REST }).flatMap(([name, value]) => [

@@ -1,5 +1,5 @@
-// Clients that say that they are nodes, or speak as nodes do: a node with tokens believes none of
-// it, keeps what it has, and serves the others.
+// Clients that claim to be nodes, or send node-only messages. A node with tokens rejects them,
+// keeps its data, and continues to serve other clients.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -50,7 +50,7 @@ async function read(): Promise<string> {
   return values.map((value) => new TextDecoder().decode(value)).join();
 }
 
-/** Greets the node as whoever it wants to be; resolves when the node has ended the stream. */
+/** Creates a network with the given identity. `lost` resolves when the node ends the stream. */
 function speakAs(name: string, address: string, token: string | undefined) {
   const lost = Promise.withResolvers<void>();
   const network = new GrpcNetwork({
@@ -68,18 +68,18 @@ function speakAs(name: string, address: string, token: string | undefined) {
   return { network, lost: lost.promise };
 }
 
-test("without the proof nobody is a node, with a token or without", async () => {
+test("a peer without the node secret is rejected, even with a client token", async () => {
   for (const token of [undefined, WRITE]) {
     const { network } = speakAs("n2", "127.0.0.1:9", token);
     await expect(network.connect(node.address)).rejects.toMatchObject({
       code: "CLUSTER_REFUSED",
-      message: expect.stringContaining("no node of this cluster"),
+      message: expect.stringContaining("not a node of this cluster"),
     });
     network.close();
   }
 });
 
-test.each([READ, WRITE])("a client with %s cannot tell a node what the ring is", async (token) => {
+test.each([READ, WRITE])("a client with %s cannot change the node's ring", async (token) => {
   const { network, lost } = speakAs("n2", "", token);
   await network.connect(node.address);
   const { ownership } = node.node;
@@ -93,7 +93,7 @@ test.each([READ, WRITE])("a client with %s cannot tell a node what the ring is",
   expect(await read()).toBe("precious");
 });
 
-test("a client cannot speak as a replica does", async () => {
+test("a client cannot send replica messages", async () => {
   const { network, lost } = speakAs("n2", "", WRITE);
   await network.connect(node.address);
   network.send("n1", Uint8Array.of(Kind.merge, 1, 2, 3));
@@ -102,7 +102,7 @@ test("a client cannot speak as a replica does", async () => {
   expect(await read()).toBe("precious");
 });
 
-test("a frame that protobuf cannot read ends its stream, and nothing else", async () => {
+test("a frame that protobuf cannot decode ends only its own stream", async () => {
   const dial = createDialler(credentials.createInsecure(), { authorization: `Bearer ${READ}` });
   const greeting = encodeGreeting({ cluster: "", node: "bob", address: "", sinceMs: 1 });
   const { stream, close } = dial(node.address, greeting);
@@ -115,7 +115,7 @@ test("a frame that protobuf cannot read ends its stream, and nothing else", asyn
   expect(await read()).toBe("precious");
 });
 
-test("two clients of one name are two", async () => {
+test("two clients with the same name are served independently", async () => {
   const options = { addresses: [node.address], token: READ };
   const both = [
     await connect(clientWorld("same"), options),

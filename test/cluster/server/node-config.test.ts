@@ -21,11 +21,11 @@ function why(text: string, environment = {}): string {
     expect(error).toMatchObject({ code: "CLUSTER_SETTINGS" });
     return (error as Error).message;
   }
-  return "it was taken";
+  return "the settings were accepted";
 }
 
 describe("the settings of a node", () => {
-  test("are few, and the rest has values that are documented", () => {
+  test("have documented defaults for everything optional", () => {
     expect(parseNodeConfig(WHOLE)).toMatchObject({
       cluster: "ringbench",
       engine: "lsm",
@@ -36,14 +36,14 @@ describe("the settings of a node", () => {
     });
   });
 
-  test("can come from the environment, which wins", () => {
+  test("can be overridden by environment variables", () => {
     const environment = { RINGBENCH_NODE_LISTEN: "127.0.0.1:9", RINGBENCH_NODE_CACHE_BYTES: "7" };
     const words = { RINGBENCH_NODE_SCRATCH: "true", OTHER: "x" };
     const config = parseNodeConfig(WHOLE, { ...environment, ...words });
     expect(config).toMatchObject({ listen: "127.0.0.1:9", cacheBytes: 7, scratch: true });
   });
 
-  test.each([undefined, true])("reach the stores: scratch %s", async (scratch) => {
+  test.each([undefined, true])("are passed to the engines: scratch %s", async (scratch) => {
     const open = vi.spyOn(await loadEngine("memory"), "open");
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-config-"));
     const node = await startAlone(dir, { scratch });
@@ -54,31 +54,33 @@ describe("the settings of a node", () => {
     expect(new Set(given)).toEqual(new Set([scratch ?? false]));
   });
 
-  test("that are wrong are all named, with where they are", () => {
+  test("report every invalid setting by name", () => {
     const said = why(WHOLE.replace("id: n1\n", "id: n 1\n").replace("dir: data/n1", "folder: x"));
-    expect(said).toContain("id: letters, digits");
+    expect(said).toContain("id: must be 1 to 64 letters, digits");
     expect(said).toContain("dir: ");
     expect(said).toContain("folder");
   });
 
-  test("with a star that YAML takes for an alias are named, with file, line and cure", () => {
+  test("report a * that YAML reads as an alias, with file, line and advice", () => {
     const text = WHOLE.replace("listen: 127.0.0.1", "listen: *");
     const parse = () => parseNodeConfig(text, {}, "n1.yaml");
-    expect(parse).toThrow(/^n1\.yaml: listen, line 3: .* 0\.0\.0\.0$/);
+    expect(parse).toThrow(
+      /^n1\.yaml: listen, line 3: .* 0\.0\.0\.0 for all addresses of this machine$/,
+    );
     const nested = WHOLE.replace('address: "127.0.0.1:7101"', "address: *x");
     expect(why(nested)).toContain("nodes.address, line 5: ");
   });
 
-  test("have names of digits alone in the environment too", () => {
+  test("keep an all-digit name from the environment as a string", () => {
     const rack = "12345678901234567890";
     expect(parseNodeConfig(WHOLE, { RINGBENCH_NODE_RACK: rack }).rack).toBe(rack);
   });
 
-  test("that are wrong in the environment are not looked for in the file", () => {
+  test("attribute an invalid value to the environment if it came from there", () => {
     expect(why(WHOLE, { RINGBENCH_NODE_ID: "n 1" })).toContain("id, from the environment: ");
   });
 
-  test("lead others to an address that they can reach", () => {
+  test("determine an advertised address that other nodes can reach", () => {
     const everywhere = WHOLE.replace("listen: 127.0.0.1:7101", "listen: 0.0.0.0:7101");
     expect(getAdvertisedAddress(parseNodeConfig(everywhere), 7101)).toBe("127.0.0.1:7101");
     const advertised = parseNodeConfig(`${everywhere}advertise: n1.example:7000`);
@@ -88,17 +90,20 @@ describe("the settings of a node", () => {
   });
 
   test.each([
-    ["", "it has no settings"],
-    ["a: [", "it is no YAML"],
-    ["id: n1\ncacheBytes: 64.000", "cacheBytes, line 2: 64.000 can mean 64 or 64000: write one"],
-    [WHOLE.replace(/nodes:.*/, ""), "or a seed of one that is there"],
+    ["", "expected a mapping of settings"],
+    ["a: [", "invalid YAML"],
+    [
+      "id: n1\ncacheBytes: 64.000",
+      "cacheBytes, line 2: 64.000 is ambiguous; write either 64 or 64000",
+    ],
+    [WHOLE.replace(/nodes:.*/, ""), "or an existing node's address in `seeds`"],
     [WHOLE.replace("replicas: { dc1: 1 }", "replicas: { dc1: -1 }"), "keyspaces.0.replicas.dc1"],
     [WHOLE.replace("listen: 127.0.0.1:7101", "listen: 7101"), "listen: "],
     [
       WHOLE.replace("listen: 127.0.0.1:7101", 'listen: "*:7101"'),
-      "listen: HOST:PORT, with 0.0.0.0",
+      "listen: must be HOST:PORT; use 0.0.0.0",
     ],
-  ])("%j", (text, expected) => {
+  ])("are rejected if invalid: %j", (text, expected) => {
     expect(why(text)).toContain(expected);
   });
 });

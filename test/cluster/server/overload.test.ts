@@ -1,5 +1,5 @@
-// More requests than a node takes at a time: what is beyond is refused at once, and says so; when
-// they are over the node serves as before.
+// More concurrent requests than a node accepts: the excess is rejected at once as overloaded, and
+// afterwards the node serves requests normally.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,7 +13,7 @@ import { startAlone } from "./alone.ts";
 
 const REQUESTS_MAX = 50;
 
-test("of ten times as many the rest is refused, and nothing stays behind", async () => {
+test("requests beyond requestsMax are rejected, and none stays open", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-overload-"));
   const node = await startAlone(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
   const client = new Client(node.address, credentials.createInsecure());
@@ -44,7 +44,7 @@ test("of ten times as many the rest is refused, and nothing stays behind", async
   }
 });
 
-test("a call that is refused for it has the status of the field", () => {
+test("CLUSTER_OVERLOADED maps to the gRPC status RESOURCE_EXHAUSTED", () => {
   const error = new ClusterError("CLUSTER_OVERLOADED", "later");
   expect(toGrpcStatus(error)).toMatchObject({ code: status.RESOURCE_EXHAUSTED });
 });

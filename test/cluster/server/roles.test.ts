@@ -1,4 +1,4 @@
-// Every method of the public services, asked by everybody: a node with tokens, over real calls.
+// Calls every method of the public gRPC services with every role, on a node that requires tokens.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -20,7 +20,7 @@ import { clientWorld, startAlone } from "./alone.ts";
 
 const tokenOf = (role: string): string => `token-of-the-role-${role}`;
 
-/** Written down apart from the code: who may do the least that each asks for. */
+/** The minimum role for each method, listed independently of the production code. */
 const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   KeyValue: {
     Get: "read",
@@ -64,7 +64,7 @@ afterAll(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** The status of one call. */
+/** Makes one call, and returns its gRPC status. */
 function ask(service: string, name: string, token: string | undefined): Promise<status> {
   const definition = PROTO[`ringbench.v1.${service}`] as ServiceDefinition;
   const method = definition[name] as MethodDefinition<object, object>;
@@ -95,7 +95,7 @@ const METHODS = Object.entries(NEEDED).flatMap(([service, methods]) => {
 });
 const REFUSALS: ReadonlySet<status> = new Set([status.UNAUTHENTICATED, status.PERMISSION_DENIED]);
 
-test("the table has every method", () => {
+test("the table of required roles covers every method", () => {
   const all = ["KeyValue", "Admin"].flatMap((service) => {
     const names = Object.keys(PROTO[`ringbench.v1.${service}`]!);
     return names.map((name) => `${service}/${name}`);
@@ -103,28 +103,28 @@ test("the table has every method", () => {
   expect(METHODS.map(([service, name]) => `${service}/${name}`).sort()).toEqual(all.sort());
 });
 
-describe.each(METHODS)("%s/%s, for %s and above,", (service, name, needed) => {
-  test.each(ROLES)("asked by one with the role %s", async (role) => {
+describe.each(METHODS)("%s/%s, which requires role %s,", (service, name, needed) => {
+  test.each(ROLES)("allows or denies role %s accordingly", async (role) => {
     const code = await ask(service, name, tokenOf(role));
     const may = ROLES.indexOf(role) >= ROLES.indexOf(needed as (typeof ROLES)[number]);
     if (may) expect(REFUSALS.has(code)).toBe(false);
     else expect(code).toBe(status.PERMISSION_DENIED);
   });
 
-  test("asked by strangers", async () => {
+  test("rejects a missing or unknown token", async () => {
     expect(await ask(service, name, undefined)).toBe(status.UNAUTHENTICATED);
     expect(await ask(service, name, `${tokenOf("admin")}x`)).toBe(status.UNAUTHENTICATED);
   });
 });
 
-test("our client with the role read is told at once that it may not write", async () => {
+test("ringbench's own client with role read has its writes rejected at once", async () => {
   const key = new TextEncoder().encode("k");
   const options = { addresses: [node.address], token: tokenOf("read") };
   const reader = await connect(clientWorld("reader"), options);
   await reader.client.get("data", key);
   await expect(reader.client.put("data", key, key)).rejects.toMatchObject({
     code: "CLUSTER_REFUSED",
-    message: expect.stringContaining("role read"),
+    message: expect.stringContaining("this client has the read-only role"),
   });
   reader.close();
 });

@@ -9,7 +9,7 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-security-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("a file of tokens may be in UTF-16, and proves the same", () => {
+test("a token file in UTF-16 yields the same secrets as in UTF-8", () => {
   const text = "# für alle\nrrrrrrrrrrrrrrrr read\naaaaaaaaaaaaaaaaaaaa admin\n";
   const le = Buffer.from(`\ufeff${text}`, "utf16le");
   const files = { plain: Buffer.from(text), le, be: Buffer.from(le).swap16() };

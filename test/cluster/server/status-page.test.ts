@@ -1,4 +1,4 @@
-// What a node shows to people and to Prometheus, as a browser and a scraper see it.
+// The status page and Prometheus metrics of a node, as seen by a browser and a scraper.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -34,7 +34,7 @@ afterAll(async () => {
 });
 
 describe("over HTTP", () => {
-  test("metrics have what the node did, under the names of the field", async () => {
+  test("/metrics reports the node's activity under conventional metric names", async () => {
     const response = await fetch(`${url}/metrics`);
     const text = await response.text();
     expect(response.headers.get("content-type")).toContain("text/plain");
@@ -43,14 +43,14 @@ describe("over HTTP", () => {
     expect(text).toMatch(/^process_cpu_seconds_total/m);
   });
 
-  test("nothing can be changed, and no file be had", async () => {
+  test("the server is read-only, and serves no files from disk", async () => {
     expect((await fetch(`${url}/`, { method: "POST" })).status).toBe(405);
     expect((await fetch(`${url}/..%2f..%2fpackage.json`)).status).toBe(404);
     expect((await fetch(`${url}/data`)).status).toBe(404);
   });
 });
 
-test("the page is there where the program is in a folder with a blank", async () => {
+test("the page is served when the program's path contains a space", async () => {
   const home = path.join(dir, "my programs");
   for (const name of ["bench", "cluster", "engines", "reports", "workloads", "package.json"]) {
     fs.cpSync(name, path.join(home, name), { recursive: true });
@@ -85,7 +85,7 @@ test("the page is there where the program is in a folder with a blank", async ()
 });
 
 describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", () => {
-  test("the page has the ring and the members, and says so when the node is gone", async () => {
+  test("the page shows the ring and the members, and reports an unreachable node", async () => {
     const browser = await openChromium(executable!);
     try {
       await browser.context.setOffline(false);

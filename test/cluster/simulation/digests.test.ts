@@ -1,6 +1,6 @@
-// A seed has one digest, in every process, and another seed has another. A digest covers every
-// message between nodes, so a change that only moves code leaves all digests as they are. One that
-// changes what nodes do says why in its commit, and records them anew:
+// A seed produces the same digest in every process, and different seeds produce different digests.
+// A digest covers every message between nodes, so a pure refactoring leaves all digests unchanged.
+// A change of node behaviour must explain why in its commit, and record the digests again:
 // `RINGBENCH_RECORD=1 npx vitest run test/cluster/simulation/digests.test.ts`.
 
 import fs from "node:fs";
@@ -21,18 +21,18 @@ async function compare(scenario: Scenario): Promise<void> {
     minutes: 0.1,
     onSeed: (_seed, outcome) => ofSeeds.add(outcome.digest),
   });
-  expect(ofSeeds.size, "each seed has a digest of its own").toBe(3);
+  expect(ofSeeds.size, "each seed must have a different digest").toBe(3);
   seen[scenario.name] = digest;
   if (!isRecording) expect(digest).toBe(recorded[scenario.name]);
 }
 
-/** A thousand members take minutes. */
+/** Simulating a thousand members takes minutes. */
 const isLong = ({ name }: Scenario): boolean => name === "gossip-1000";
 
-test.each(SCENARIOS.filter((it) => !isLong(it)))("$name: three short runs as recorded", compare);
+test.each(SCENARIOS.filter((it) => !isLong(it)))("$name: matches its recorded digest", compare);
 
 test.runIf(isNightly || isRecording).each(SCENARIOS.filter(isLong))(
-  "$name: three short runs as recorded (nightly)",
+  "$name: matches its recorded digest (nightly)",
   compare,
 );
 

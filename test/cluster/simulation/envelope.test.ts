@@ -19,7 +19,7 @@ function planOf(faults: readonly SimulatedFault[]): SeedPlan {
   return { nodes, chaosMs: 100_000, faults, operations: [] };
 }
 
-/** Of a scenario that repairs within a second, and holds each key on two of four nodes. */
+/** Returns a scenario that repairs within a second, and stores each key on two of four nodes. */
 function scenarioOf(envelope: Scenario["envelope"]): Scenario {
   return {
     name: "empty",
@@ -42,8 +42,8 @@ function between(...faults: SimulatedFault[]): number {
   return measurePlan(ANYTHING, planOf(faults)).diskLossesBetweenRepairs;
 }
 
-describe("what a plan does", () => {
-  test("losses count by holders of the same keys, each node once, until a repair", () => {
+describe("measuring a plan", () => {
+  test("counts distinct holders of one key that lose a disk before a repair", () => {
     expect(between()).toBe(0);
     expect(between(lossOf("n1", 10), lossOf("n1", 300))).toBe(1);
     expect(between(lossOf("n1", 10), lossOf("n3", 300))).toBe(1);
@@ -52,13 +52,13 @@ describe("what a plan does", () => {
     expect(between(lossOf("n1", 10), lossOf("n2", 1109))).toBe(2);
   });
 
-  test("a fault of any kind in between holds the repair up", () => {
+  test("lets any fault between two losses delay the repair", () => {
     const clog: SimulatedFault = { kind: "clog", from: "n3", to: "n4", atMs: 600, forMs: 200 };
     expect(between(lossOf("n1", 10), clog, lossOf("n2", 1500))).toBe(2);
     expect(between(lossOf("n2", 1500), clog, lossOf("n1", 10))).toBe(2);
   });
 
-  test("all disk losses are counted, and the worst is what is used", () => {
+  test("reports the total of disk losses, and the worst case between repairs", () => {
     const losses = [lossOf("n1", 10), lossOf("n1", 300), lossOf("n2", 5000)];
     expect(measurePlan(ANYTHING, planOf(losses))).toEqual({
       diskLosses: 3,
@@ -68,8 +68,8 @@ describe("what a plan does", () => {
   });
 });
 
-describe("a plan beyond the envelope", () => {
-  test("is refused, as I1 and I2 say", () => {
+describe("a plan that exceeds its scenario's fault envelope", () => {
+  test("is rejected by the assertions I1 and I2 of measurePlan", () => {
     const one = scenarioOf({ durability: "os", diskLossesBetweenRepairs: 1 });
     expect(() => measurePlan(one, planOf([lossOf("n1", 1), lossOf("n2", 2)]))).toThrow("I1");
     expect(measurePlan(one, planOf([lossOf("n1", 1)])).diskLosses).toBe(1);
@@ -79,7 +79,7 @@ describe("a plan beyond the envelope", () => {
     expect(measurePlan(one, planOf([kill])).diskLosses).toBe(0);
     const inMemory = scenarioOf({ durability: "memory" });
     expect(() => measurePlan(inMemory, planOf([kill]))).toThrow("I2");
-    // What the plan says of its stores comes before what the scenario says.
+    // The durability of the plan takes precedence over that of the scenario.
     expect(() => measurePlan(one, { ...planOf([kill]), durability: "memory" })).toThrow("I2");
     expect(measurePlan(one, { ...planOf([powerLoss]), durability: "sync" }).diskLosses).toBe(0);
   });
@@ -89,7 +89,7 @@ describe("a plan beyond the envelope", () => {
     await expect(runScenario(one, { seeds: [1], minutes: 1 })).rejects.toThrow("I1");
   });
 
-  test("is drawn by none of ours", () => {
+  test("is never drawn by a built-in scenario", () => {
     for (const scenario of SCENARIOS) {
       for (const seed of upTo(isNightly ? 60 : 4)) {
         for (const minutes of [0.01, 0.5]) {

@@ -6,7 +6,7 @@ function sumOf(a: Counts, b: Counts): Counts | undefined {
 }
 
 describe("the counts of a scenario", () => {
-  test("are summed by name, groups and all", () => {
+  test("are summed by name, including nested groups", () => {
     const a = { reads: 2, sides: { minority: { asked: 3 } } };
     const b = { reads: 5, sides: { minority: { asked: 4, answered: 1 }, majority: { asked: 9 } } };
     const sum = {
@@ -18,13 +18,13 @@ describe("the counts of a scenario", () => {
     expect(a.sides).toEqual({ minority: { asked: 3 } });
   });
 
-  test("are absent when nobody counts", () => {
+  test("are absent from the sum if neither outcome has any", () => {
     expect(addMeasures({}, { lostUpdates: 1 })).toEqual({ lostUpdates: 1 });
     expect(addMeasures({}, { counts: { reads: 1 } })).toEqual({ counts: { reads: 1 } });
   });
 
-  test("are either counts or groups", () => {
-    expect(() => sumOf({ reads: 1 }, { reads: { all: 1 } })).toThrow("a group here");
-    expect(() => sumOf({ reads: { all: 1 } }, { reads: 1 })).toThrow("a count here");
+  test("cannot add a count and a group of the same name", () => {
+    expect(() => sumOf({ reads: 1 }, { reads: { all: 1 } })).toThrow("cannot add the group");
+    expect(() => sumOf({ reads: { all: 1 } }, { reads: 1 })).toThrow("cannot add the count");
   });
 });

@@ -1,4 +1,4 @@
-// Runs a scenario over seeds, without making a failing plan smaller unless it is asked for.
+// Runs a scenario on the given seeds. A failing plan is shrunk only if the options request it.
 
 import type { Scenario } from "../../../cluster/simulation/scenario.ts";
 import {
@@ -18,7 +18,7 @@ export function runScenario(
   return simulate({ scenario, shrinkAttemptsMax: 0, createRandom: randomOf, ...options });
 }
 
-/** 1 to `count`. */
+/** Returns the integers from 1 to `count`. */
 export function upTo(count: number): number[] {
   return Array.from({ length: count }, (_, i) => i + 1);
 }

@@ -30,20 +30,20 @@ function needs(faultNodes: readonly string[], times: readonly number[]) {
 }
 
 describe("shrinking", () => {
-  test("keeps exactly what is needed to fail, in order", async () => {
+  test("keeps exactly the faults and operations that cause the failure", async () => {
     const fails = needs(["n3", "n20"], [7, 100, 299]);
     const { kept, hasReachedLimit } = await shrinkPlan(plan, fails, 10_000);
     expect(hasReachedLimit).toBe(false);
     expect(kept).toEqual({ faults: [3, 20], operations: [7, 100, 299] });
   });
 
-  test("drops all when nothing is needed", async () => {
+  test("drops everything if the empty plan fails too", async () => {
     const { kept, attempts } = await shrinkPlan(plan, needs([], []), 100);
     expect(kept).toEqual({ faults: [], operations: [] });
     expect(attempts).toBeLessThan(10);
   });
 
-  test("stops after so many attempts, with a plan that still fails", async () => {
+  test("stops at the attempt limit, with a plan that still fails", async () => {
     const fails = needs(["n3"], [7, 100]);
     const { kept, attempts, hasReachedLimit } = await shrinkPlan(plan, fails, 12);
     expect({ attempts, isStopped: hasReachedLimit }).toEqual({ attempts: 12, isStopped: true });

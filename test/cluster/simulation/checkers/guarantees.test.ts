@@ -21,7 +21,7 @@ import type { SessionResponse } from "../../../../cluster/simulation/cluster/ses
 import { encodeContext } from "../../../../cluster/versioning/codec.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-describe("what levels come to", () => {
+describe("the guarantees of consistency levels", () => {
   const one = { dc1: 3 };
   const two = { dc1: 3, dc2: 2 };
 
@@ -38,7 +38,7 @@ describe("what levels come to", () => {
     [{ level: "LOCAL_ONE" }, { level: "EACH_QUORUM" }, two, false],
     [{ level: "EACH_QUORUM" }, { count: 2 }, two, true],
     [{}, {}, one, true],
-  ])("read %j and write %j on %j: %s", (read, write, replicas, meet) => {
+  ])("read %j and write %j on replicas %j overlap: %s", (read, write, replicas, meet) => {
     expect(doQuorumsOverlap(read, write, replicas)).toBe(meet);
     expect(doQuorumsOverlap(write, read, replicas)).toBe(meet);
   });
@@ -51,12 +51,12 @@ describe("what levels come to", () => {
     [{ level: "QUORUM" }, 3],
     [{ level: "ALL" }, 5],
     [{ count: 1, primaries: 4 }, 4],
-  ])("a write at %j has %i copies at least", (write, copies) => {
+  ])("a write at %j is acknowledged by at least %i replicas", (write, copies) => {
     expect(countAcknowledgedCopies(write, two)).toBe(copies);
   });
 });
 
-test("fewer holders lose their disks than there are copies", () => {
+test("drawn faults destroy fewer disks of a key than a write has copies", () => {
   let losses = 0;
   for (let seed = 0; seed < 10; seed++) {
     const random = new Random(seed);
@@ -86,7 +86,7 @@ function shapeOf(
   };
 }
 
-describe("answers", () => {
+describe("the checker of response metadata", () => {
   const nodes = ["n1", "n2", "n3", "n4"].map((id) => ({ id, engine: "memory" }));
   const drawn = drawShape(new Random(1), nodes);
   const ringNodes = nodes.map(({ id }) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
@@ -123,35 +123,35 @@ describe("answers", () => {
     ).violations.map(({ message }) => message);
   }
 
-  test("two primaries are enough for two, and one is not", () => {
+  test("requires two distinct primaries for a count of two", () => {
     const both = (primaries: string[]) => ({ primaries: primaries.slice(1), fallbacks: [] });
     expect(judge("strict", both)).toEqual([]);
     const one = judge("strict", ([first]) => ({ primaries: [first!], fallbacks: [] }));
-    expect(one[0]).toContain('and asked for {"count":2}');
+    expect(one[0]).toContain('which does not satisfy {"count":2}');
     const twice = judge("strict", ([first]) => ({ primaries: [first!, first!], fallbacks: [] }));
     expect(twice[0]).toContain("twice");
   });
 
-  test("a stand-in counts where quorums are sloppy, and nowhere else", () => {
+  test("accepts a fallback node only with sloppy quorums or level ANY", () => {
     const mixed = ([first]: string[], other: string) => ({
       primaries: [first!],
       fallbacks: [other],
     });
     expect(judge("sloppy", mixed)).toEqual([]);
-    expect(judge("strict", mixed)[0]).toContain("under strict quorums");
+    expect(judge("strict", mixed)[0]).toContain("although quorums are strict");
     expect(judge("strict", mixed, ["a:1"], { level: "ANY" })).toEqual([]);
     const few = judge("sloppy", mixed, ["a:1"], { count: 2, primaries: 2 });
     expect(few[0]).toContain('"primaries":2');
   });
 
-  test("a write is among what it left, alone where the last write wins", () => {
+  test("requires a write to return its own value, and no sibling under lww", () => {
     const both = (primaries: string[]) => ({ primaries, fallbacks: [] });
-    expect(judge("strict", both, ["b:1"])[0]).toContain("is not among what it left");
+    expect(judge("strict", both, ["b:1"])[0]).toContain("is missing from the values it returned");
     expect(judge("strict", both, ["a:1", "b:1"])[0]).toContain("more than one version");
   });
 });
 
-describe("local levels", () => {
+describe("the checker of LOCAL levels", () => {
   const ids = ["a1", "a2", "a3", "b1", "b2", "b3"];
   const ringNodes = ids.map((id) => ({ id, capacity: 1, rack: id, dc: id.slice(0, 1) }));
   const keyspace = createKeyspace({ name: "data", replicas: { a: 3, b: 3 } });
@@ -192,21 +192,25 @@ describe("local levels", () => {
     return wrong?.message;
   }
 
-  test("mean the data centre of the client, or else of the coordinator", () => {
+  test("uses the data centre of the client, or else that of the coordinator", () => {
     expect(judge(["a2", "a3"], ["a"], {})).toBeUndefined();
-    expect(judge(["b1", "b2"], ["b"], {})).toContain("asked for");
+    expect(judge(["b1", "b2"], ["b"], {})).toContain("does not satisfy");
     expect(judge(["b1", "b2"], ["b"], { coordinator: "b3" })).toBeUndefined();
-    expect(judge(["a1", "a2"], ["a"], { dc: "b" })).toContain("asked for");
-    expect(judge(["a1", "b2"], ["a", "b"], {})).toContain("asked for");
+    expect(judge(["a1", "a2"], ["a"], { dc: "b" })).toContain("does not satisfy");
+    expect(judge(["a1", "b2"], ["a", "b"], {})).toContain("does not satisfy");
   });
 
-  test("and an answer names just the data centres that it came from", () => {
-    expect(judge(["a1", "a2"], ["a", "b"], {})).toContain("in a, and names a, b");
-    expect(judge(["a1", "a2", "b1"], ["a"], {})).toContain("in a, b, and names a");
+  test("requires a response to list exactly the data centres that served it", () => {
+    expect(judge(["a1", "a2"], ["a", "b"], {})).toContain(
+      "from a, but lists the data centres a, b",
+    );
+    expect(judge(["a1", "a2", "b1"], ["a"], {})).toContain(
+      "from a, b, but lists the data centres a",
+    );
   });
 });
 
-describe("where the last write wins", () => {
+describe("the last-write-wins checker", () => {
   const context = (timeMs: number): string =>
     Buffer.from(encodeContext({ entries: [], timeMs, timeCounter: 0 })).toString("base64");
   let index = 0;
@@ -232,7 +236,7 @@ describe("where the last write wins", () => {
     timeCounter: 0,
   });
 
-  test("a read that began after a write gives nothing older", () => {
+  test("reports a read that returns an older value than a completed write", () => {
     const write = [event("invoke", "put"), event("ok", "put", 7)];
     const read = (timeMs: number) => [event("invoke", "get"), event("ok", "get", timeMs)];
     const final = new Map([["k", [held(7)]]]);
@@ -247,7 +251,7 @@ describe("where the last write wins", () => {
     expect(brokenBy([early, ...write, event("ok", "get", 6)], true)).toEqual([]);
   });
 
-  test("a read of the older of two versions of one put is not stale", () => {
+  test("accepts a read of the older of two versions created by the same put", () => {
     const write = [event("invoke", "put"), { ...event("ok", "put", 7), siblings: ["v"] }];
     const staleWith = (value: string): number => {
       const read = { ...event("ok", "get", 6), siblings: [value] };
@@ -259,14 +263,14 @@ describe("where the last write wins", () => {
     expect(staleWith("older")).toBe(1);
   });
 
-  test("every replica ends with something as new", () => {
+  test("requires every replica to end with a version as new as the last write", () => {
     const history = [event("invoke", "put"), event("ok", "put", 7)];
     const final = new Map([["k", [held(7), held(6)]]]);
     const claims = { areReadsRegular: false };
     expect(checkLastWriteWins({ history, final }, claims)[0]!.violations).toHaveLength(1);
   });
 
-  test("nothing is as new as a delete that may be forgotten", () => {
+  test("accepts an absent key after a delete only if tombstones are purged", () => {
     const nothing = { ...held(0), hash: 0 };
     const lost = (history: HistoryEvent[], areDeletesForgotten: boolean, end = nothing): number => {
       const final = new Map([["k", [end]]]);
@@ -284,7 +288,7 @@ describe("where the last write wins", () => {
   });
 });
 
-test("replicas that differ, and keys that nobody could read, have not converged", () => {
+test("differing replicas and unreadable keys are reported as not converged", () => {
   const state = (replica: string, hash: number) => ({
     replica,
     siblings: [],

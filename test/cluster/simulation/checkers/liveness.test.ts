@@ -7,8 +7,8 @@ function event(index: number, atMs: number, process: number, type: EventType): H
   return { index, time: atMs * 1e6, process, session, type, f: "get", key: "k", node: "n1" };
 }
 
-describe("liveness", () => {
-  test("what was asked before the calm may be unanswered, what comes after must not", () => {
+describe("the liveness checker", () => {
+  test("allows failed requests before the faults end, but not afterwards", () => {
     const history = [
       event(0, 10, 1, "invoke"),
       event(1, 50, 1, "info"),
@@ -19,11 +19,11 @@ describe("liveness", () => {
     expect(checkRequestLiveness(history, 5).violations).toHaveLength(1);
   });
 
-  test("a time-out, silence, and a session that is never seen again are violations", () => {
+  test("reports a timeout, a missing response, and a stuck session", () => {
     const timedOut = [event(0, 110, 1, "invoke"), event(1, 150, 1, "info")];
-    expect(checkRequestLiveness(timedOut, 100).violations[0]!.message).toContain("got no answer");
+    expect(checkRequestLiveness(timedOut, 100).violations[0]!.message).toContain("did not succeed");
     expect(checkRequestLiveness([event(0, 110, 1, "invoke")], 100).violations).toHaveLength(1);
     const gone = [event(0, 10, 1, "invoke"), event(1, 20, 1, "ok")];
-    expect(checkRequestLiveness(gone, 100).violations[0]!.message).toContain("waits for ever");
+    expect(checkRequestLiveness(gone, 100).violations[0]!.message).toContain("is stuck");
   });
 });

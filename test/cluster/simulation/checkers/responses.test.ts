@@ -37,43 +37,51 @@ function told(more: Partial<PlannedOperation>, pages: readonly MultiKeyPage[]): 
   return violations[0]?.message;
 }
 
-describe("several keys in one answer", () => {
+describe("the checker of multi-key reads", () => {
   const alsoKeys = ["k3", "k1"];
 
-  test("are those that were asked for, in their order", () => {
+  test("requires the requested keys, in the requested order", () => {
     expect(told({ alsoKeys }, [pageOf(["k0", "k3", "k1"])])).toBeUndefined();
     expect(told({ alsoKeys }, [])).toBeUndefined();
-    expect(told({ alsoKeys }, [pageOf(["k0", "k1", "k3"])])).toContain("k0, k1, k3, not k0, k3");
-    expect(told({ alsoKeys }, [pageOf(["k0", "k3"])])).toContain("line 7 has the keys k0, k3, not");
+    expect(told({ alsoKeys }, [pageOf(["k0", "k1", "k3"])])).toContain(
+      "k0, k1, k3, expected k0, k3",
+    );
+    expect(told({ alsoKeys }, [pageOf(["k0", "k3"])])).toContain(
+      "line 7 has the keys k0, k3, expected",
+    );
   });
 
   const scan = { pageKeys: 2, pauseMs: 1 };
 
-  test("of a scan ascend over all pages", () => {
+  test("accepts a scan whose keys ascend across pages", () => {
     const ends = pageOf(["k3"]);
     expect(told({ scan }, [pageOf(["k0", "k1"], "k2"), ends])).toBeUndefined();
-    // A scan that was broken off, and pages that found nothing.
+    // An interrupted scan and empty pages are valid too.
     expect(told({ scan }, [pageOf(["k0"], "k1"), pageOf([], "k3")])).toBeUndefined();
     expect(told({ scan: { ...scan, to: "k4" } }, [ends])).toBeUndefined();
   });
 
   test.each<[string, Partial<PlannedOperation>, MultiKeyPage[]]>([
-    ["has 3 keys in a page of 2", { scan }, [pageOf(["k0", "k1", "k2"])]],
+    ["has 3 keys in a page, but the limit is 2", { scan }, [pageOf(["k0", "k1", "k2"])]],
     ["has the key k0 after k1", { scan }, [pageOf(["k1", "k0"])]],
     ["has the key k1 after k1", { scan }, [pageOf(["k1", "k1"])]],
-    ["has the key k0 in a page from k1 on", { scan, key: "k1" }, [pageOf(["k0"])]],
-    ["in a page from k2 on", { scan }, [pageOf(["k0"], "k2"), pageOf(["k1"])]],
-    ["has the key k2 in a page up to k2", { scan }, [pageOf(["k1", "k2"], "k2")]],
-    ["in a page up to k3", { scan: { ...scan, to: "k3" } }, [pageOf(["k3"])]],
-    ["goes on at k1, and began at k1", { scan }, [pageOf(["k0"], "k1"), pageOf([], "k1")]],
-    ["has the key k9, which nobody asked for", { scan }, [pageOf(["k9"])]],
+    ["has the key k0 in a page that starts at k1", { scan, key: "k1" }, [pageOf(["k0"])]],
+    ["in a page that starts at k2", { scan }, [pageOf(["k0"], "k2"), pageOf(["k1"])]],
+    ["has the key k2 in a page that ends before k2", { scan }, [pageOf(["k1", "k2"], "k2")]],
+    ["in a page that ends before k3", { scan: { ...scan, to: "k3" } }, [pageOf(["k3"])]],
+    [
+      "does not advance: a page starts at k1 and continues at k1",
+      { scan },
+      [pageOf(["k0"], "k1"), pageOf([], "k1")],
+    ],
+    ["has the key k9, which no client wrote", { scan }, [pageOf(["k9"])]],
     ["has the key k1 without a value", { scan }, [pageOf(["k1"], undefined, [])]],
-  ])("of a scan: %s", (message, operation, pages) => {
+  ])("reports an invalid scan: %s", (message, operation, pages) => {
     expect(told(operation, pages)).toContain(message);
   });
 });
 
-test("of those who answered for several keys there are enough for each", () => {
+test("the responders of a multi-key read must form a quorum for each key", () => {
   const nodes = ["n1", "n2", "n3", "n4", "n5", "n6"].map((id) => ({ id, engine: "memory" }));
   const { ring: _, ...drawn } = drawShape(new Random(1), nodes);
   const shape: SimulatedCluster = {
@@ -102,11 +110,11 @@ test("of those who answered for several keys there are enough for each", () => {
       .violations.length;
   };
   expect(judge([...primaries.slice(1), ...others])).toBe(0);
-  // As many as asked for in all, but only one of them holds the key.
+  // Enough nodes responded in total, but only one of them is a replica of the key.
   expect(judge([primaries[0]!, ...others])).toBe(1);
 });
 
-test("scans have several pages, of all keys or of a range of them", () => {
+test("generated scans have several pages, and cover all keys or a range", () => {
   const sizes = new Set<number>();
   let [ranges, pages] = [0, 0];
   for (let seed = 1; seed <= 30; seed++) {

@@ -1,4 +1,4 @@
-// The judges of an autoscaler, on days that are made up.
+// The autoscaler's checkers, on synthetic days of traffic.
 
 import { describe, expect, test } from "vitest";
 import { createAutoscale } from "../../../../cluster/ownership/autoscale-settings.ts";
@@ -35,7 +35,10 @@ function ringOf(nodes: number): Ring {
   return ring;
 }
 
-/** Sizes of the ring by the time from which they hold, and how many nodes are needed. */
+/**
+ * Returns the names of the checkers that report a violation. `sizes` has pairs of a time and the
+ * ring size from that time on; `needed` returns how many nodes the load requires.
+ */
 function broken(sizes: readonly (readonly [number, number])[], needed: (atMs: number) => number) {
   const plans: ObservedPlan[] = sizes.flatMap(([atMs, nodes], epoch) => [
     ...(atMs === 0 ? [] : [{ atMs, epoch, step: "transfer" as const, ring: ringOf(nodes) }]),
@@ -51,8 +54,8 @@ function broken(sizes: readonly (readonly [number, number])[], needed: (atMs: nu
   return verdicts.filter((it) => it.violations.length > 0).map(({ checker }) => checker);
 }
 
-describe("a day", () => {
-  test("that is followed soon, up and down, is as it should be", () => {
+describe("a ring", () => {
+  test("that promptly follows demand up and down passes all checks", () => {
     const sizes = [
       [0, 2],
       [14_000, 6],
@@ -61,26 +64,26 @@ describe("a day", () => {
     expect(broken(sizes, (atMs) => (atMs > 5000 && atMs < 30_000 ? 6 : 2.5))).toEqual([]);
   });
 
-  test("that is followed one node at a time, and never in time, is too small", () => {
+  test("that grows too slowly, one node at a time, fails the demand check", () => {
     const sizes = [0, 1, 2, 3, 4].map((step) => [step * 13_000, 3 + step] as const);
     expect(broken(sizes, () => 8)).toEqual(["demand"]);
   });
 
-  test("with twice the nodes that are needed, from morning to night, is too large", () => {
+  test("that is twice as large as needed all day fails the demand check", () => {
     expect(broken([[0, 8]], () => 4)).toEqual(["demand"]);
   });
 
-  test("in which a node goes and another comes at once flaps", () => {
+  test("that adds a node right after removing one fails the flapping check", () => {
     const sizes = [
       [0, 3],
       [30_000, 2],
       [30_100, 3],
     ] as const;
-    // And the ring was too small while there were two.
+    // The ring was also too small while it had two nodes.
     expect(broken(sizes, () => 2.8)).toEqual(["flapping", "demand"]);
   });
 
-  test("in which a node comes and goes within the cool-down flaps", () => {
+  test("that removes a new node within the cool-down fails the flapping check", () => {
     const sizes = [
       [0, 3],
       [30_000, 4],
@@ -89,7 +92,7 @@ describe("a day", () => {
     expect(broken(sizes, () => 2.8)).toEqual(["flapping"]);
   });
 
-  test("with more nodes than are allowed is out of bounds", () => {
+  test("with more nodes than allowed fails the bounds check", () => {
     expect(broken([[0, 10]], () => 10)).toEqual(["bounds"]);
   });
 });

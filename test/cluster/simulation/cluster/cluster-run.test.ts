@@ -28,7 +28,7 @@ const PLAN: ClusterPlan = {
   },
 };
 
-test("the idle time follows the audit, whichever of the two begins first", async () => {
+test("a run continues for the full idle period after the audit begins", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const { world, auditMs } = await runCluster(PLAN, new Random(seed), undefined);
     expect(world.nowMs, `seed ${seed}`).toBeGreaterThanOrEqual(auditMs + REST_MS);
@@ -59,13 +59,13 @@ test("the audit and the last reads wait for a rebuild", async () => {
   expect(await runWithRebuild(40_000)).toEqual([]);
 });
 
-test("a rebuild that does not end is a violation", async () => {
+test("a rebuild that does not finish in time is a violation", async () => {
   expect(await runWithRebuild(100_000)).toContain(
     "n2 is still rebuilding 60 s after the planned start of the audit",
   );
 });
 
-test("seed 114 of default, whose rebuilds outlasted a fixed wait, violates nothing", async () => {
+test("default seed 114, whose rebuilds once outlasted a fixed wait, passes", async () => {
   const { violations } = await runScenario(defaultScenario, { seeds: [114], minutes: 1 });
   expect(violations.map(({ message }) => message)).toEqual([]);
 });

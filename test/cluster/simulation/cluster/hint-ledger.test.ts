@@ -6,12 +6,12 @@ import {
 } from "../../../../cluster/simulation/cluster/hint-ledger.ts";
 import { createPolicy } from "../../../../cluster/versioning/policy.ts";
 
-describe("the account of hints", () => {
+describe("the hint ledger", () => {
   const hint = { target: "n2", keyspace: "data", key: Buffer.from("k") };
   const messages = (ledger: HintLedger): string[] =>
     checkHintLedgers([ledger]).violations.map(({ message }) => message);
 
-  test("what was kept is found again, or was taken away", () => {
+  test("requires a stored hint to survive restarts until it is removed", () => {
     const ledger = new HintLedger(
       "n1",
       async () => undefined,
@@ -31,11 +31,11 @@ describe("the account of hints", () => {
     ledger.kept(hint);
     ledger.begin(false);
     ledger.loaded();
-    expect(messages(ledger)).toEqual(["n1 forgot the hint of key k for n2"]);
+    expect(messages(ledger)).toEqual(["n1 lost its hint of key k for n2 in a restart"]);
     expect(ledger.pending).toEqual([]);
   });
 
-  test("with a disk go its hints", () => {
+  test("accepts that hints are lost with the disk", () => {
     const ledger = new HintLedger(
       "n1",
       async () => undefined,
@@ -48,7 +48,7 @@ describe("the account of hints", () => {
     expect(checkHintLedgers([ledger])).toMatchObject({ operations: 1, violations: [] });
   });
 
-  /** A version that n1 holds. */
+  /** Returns a fixture in which n1 holds one version of the key. */
   function written() {
     const policy = createPolicy("dvv");
     const first = policy.update(undefined, {
@@ -57,7 +57,7 @@ describe("the account of hints", () => {
       nowWallMs: 0,
       actor: { node: "n1", epoch: 1 },
     });
-    if (first.outcome === "refused") throw new Error("the first write is taken");
+    if (first.outcome === "refused") throw new Error("the first write must be accepted");
     const set = policy.encode(first.set);
     const held = new Map([["n1", set]]);
     const facts: HintCheckContext = {
@@ -68,7 +68,7 @@ describe("the account of hints", () => {
     return { policy, held, set, facts };
   }
 
-  test("the target has what was kept for it when the hint goes", async () => {
+  test("requires the target to have the write once its hint is removed", async () => {
     const { policy, held, set, facts } = written();
     const ledger = new HintLedger(
       "n1",
@@ -77,24 +77,24 @@ describe("the account of hints", () => {
     );
     ledger.begin(false);
     ledger.kept(hint);
-    await Promise.resolve(); // It has looked at what the node holds.
+    await Promise.resolve(); // Lets the ledger read the node's version.
     ledger.removed(hint, "delivered");
     await ledger.checkTargets(policy, { ...facts, hasIntactDisk: () => false });
     await ledger.checkTargets(policy, { ...facts, wasNeverFull: () => false });
     expect(messages(ledger)).toEqual([]);
     await ledger.checkTargets(policy, facts);
-    expect(messages(ledger)).toEqual(["n1 took its hint of key k for n2 away, which lacks it"]);
+    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
     ledger.violations.length = 0;
     held.set("n2", set);
     await ledger.checkTargets(policy, facts);
     expect(messages(ledger)).toEqual([]);
-    // That the node itself has lost it since is no excuse: it was durable.
+    // It is still a violation if n1 has since lost the write too, because the write was durable.
     held.clear();
     await ledger.checkTargets(policy, facts);
-    expect(messages(ledger)).toEqual(["n1 took its hint of key k for n2 away, which lacks it"]);
+    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
   });
 
-  test("of one that has expired, the other owners have what was kept", async () => {
+  test("requires the other owners to have the write of an expired hint", async () => {
     const { policy, held, set, facts } = written();
     const ledger = new HintLedger(
       "n1",
@@ -106,9 +106,9 @@ describe("the account of hints", () => {
     await Promise.resolve();
     ledger.removed(hint, "expired");
     await Promise.resolve();
-    // The node that kept it is no owner.
+    // The node that held the hint is not an owner.
     await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });
-    expect(messages(ledger)).toEqual(["n1 took its hint of key k for n2 away, which lacks it"]);
+    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
     ledger.violations.length = 0;
     held.set("n3", set);
     await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });

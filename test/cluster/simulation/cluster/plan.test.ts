@@ -6,7 +6,7 @@ import { drawPlan } from "../../../../cluster/simulation/simulate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { upTo } from "../run-scenario.ts";
 
-/** The maximum number of writes of one key from the begin of a fault to its end. */
+/** Returns the maximum number of writes to one key during a single fault. */
 function writesMax({ faults, operations }: ClusterPlan): number {
   const times = new Map<string, number[]>();
   for (const { f, key, atMs } of operations) {
@@ -21,7 +21,7 @@ function writesMax({ faults, operations }: ClusterPlan): number {
 }
 
 test.each([deletes, hintsScenario])(
-  "$name: a write of a node that was away is remembered until it returns",
+  "$name: no key gets more writes during a fault than it remembers request IDs for",
   (scenario) => {
     for (const seed of upTo(8)) {
       for (const minutes of [1, 3]) {

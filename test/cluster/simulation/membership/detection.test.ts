@@ -1,5 +1,5 @@
-// The failure detector at a small scale, beside the formulas of its paper. Tolerances are three
-// standard deviations.
+// Compares the failure detector, at a small scale, with the formulas of the SWIM paper. Tolerances
+// are three standard deviations.
 
 import { expect, test } from "vitest";
 import { measureDetection } from "../../../../cluster/simulation/membership/detection.ts";
@@ -7,16 +7,17 @@ import { Random } from "../../../../workloads/random.ts";
 
 const QUIET = { members: 16, lossPercent: 0, periods: 20, stops: 0 };
 
-test("a stopped member is pinged after 1.55 periods, and suspected one later", async () => {
+test("a stopped member is pinged after 1.55 periods, and then suspected", async () => {
   const settings = { ...QUIET, protocol: "ringbench", stops: 60, random: new Random(1) } as const;
   const measured = await measureDetection(settings);
   expect(measured).toMatchObject({ falseSuspicions: 0, falseDeaths: 0 });
   expect(Math.abs(measured.firstPing! - 1.551)).toBeLessThan(0.37);
-  // Members begin their periods at different moments: on average half a period earlier.
+  // Members start their periods at different times, so the suspicion follows after half a period on
+  // average.
   expect(Math.abs(measured.firstSuspicion! - measured.firstPing! - 0.5)).toBeLessThan(0.15);
 });
 
-test("lost messages make as many mistakes as they must, and more helpers fewer", async () => {
+test("false suspicions match SWIM's formula, and more indirect probes reduce them", async () => {
   const mistakesOf = async (protocol: "swim" | "ringbench") => {
     const settings = { ...QUIET, protocol, lossPercent: 10, periods: 150, random: new Random(1) };
     return measureDetection(settings);

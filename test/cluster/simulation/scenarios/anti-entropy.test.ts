@@ -1,10 +1,10 @@
-// Replicas that missed writes come to hold the same, though nobody reads.
+// Replicas that missed writes converge without any reads.
 
 import { expect, test } from "vitest";
 import { antiEntropy } from "../../../../cluster/simulation/scenarios/anti-entropy.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-test("replicas meet within the bound, and then move nothing more", async () => {
+test("replicas converge within the time bound, and then transfer nothing more", async () => {
   const seeds = upTo(isNightly ? 100 : 2);
   const { violations, measures, marks } = await runScenario(antiEntropy, { seeds, minutes: 0.25 });
   expect(violations).toEqual([]);
@@ -13,7 +13,7 @@ test("replicas meet within the bound, and then move nothing more", async () => {
   expect(marks["a comparison repaired replicas"]).toBeGreaterThan(0);
 });
 
-test.each(antiEntropy.bugs)("$name is found", async ({ name: planted }) => {
+test.each(antiEntropy.bugs)("the planted bug $name is caught", async ({ name: planted }) => {
   const options = { seeds: [1], minutes: 0.25, planted };
   const { violations } = await runScenario(antiEntropy, options);
   expect(violations.length).toBeGreaterThan(0);

@@ -4,10 +4,10 @@ import { expect, test } from "vitest";
 import { autoscale } from "../../../../cluster/simulation/scenarios/autoscale.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** By day a short one, of two replicas, which is run quickly. */
+/** Outside the nightly run: one short simulated day with two replicas, which runs quickly. */
 const DAY = { seeds: [3], minutes: 0.4 };
 
-test("nodes follow demand, and nothing is lost", async () => {
+test("the number of nodes follows demand, and no write is lost", async () => {
   const options = isNightly ? { seeds: upTo(200), minutes: 1 } : DAY;
   const { violations, measures, checked } = await runScenario(autoscale, options);
   expect(violations).toEqual([]);
@@ -24,7 +24,7 @@ test("nodes follow demand, and nothing is lost", async () => {
   expect(figures.movedAgainstIdeal).toBeLessThan(1.2);
 });
 
-test.runIf(isNightly)("nightly: when all voters decide, no epoch is two plans", async () => {
+test.runIf(isNightly)("nightly: each epoch has one ring even if all voters decide", async () => {
   const refused: string[] = [];
   const { violations } = await runScenario(autoscale, {
     seeds: upTo(50),
@@ -35,11 +35,11 @@ test.runIf(isNightly)("nightly: when all voters decide, no epoch is two plans", 
     },
   });
   expect(violations).toEqual([]);
-  expect(refused.join("\n")).toContain("another change of the ring came first");
+  expect(refused.join("\n")).toContain("another ring change was decided first");
 });
 
 async function isFound(bug: string, checker: string, minutes: number): Promise<boolean> {
-  // By day the search begins at a seed that is known to show it.
+  // Outside the nightly run, start at a seed that is known to expose the bug.
   for (let seed = isNightly ? 1 : 3; seed < 100; seed++) {
     const { violations } = await runScenario(autoscale, { seeds: [seed], minutes, planted: bug });
     if (violations.some((violation) => violation.checker === checker)) return true;
@@ -48,18 +48,18 @@ async function isFound(bug: string, checker: string, minutes: number): Promise<b
 }
 
 test.each([["autoscale-ignores-minimum", "bounds", 0.2]])(
-  "%s is found by %s",
+  "the planted bug %s is caught by the %s checker",
   async (bug, checker, minutes) => {
     expect(await isFound(bug, checker, minutes)).toBe(true);
   },
 );
 
-// Of longer days.
+// These bugs need longer simulated days.
 test.runIf(isNightly).each([
   ["autoscale-ends-at-once", "lost-writes", 0.4],
   ["autoscale-no-hysteresis", "flapping", 0.4],
   ["autoscale-sees-itself", "demand", 0.8],
   ["two-scalers-act", "plans", 0.4],
-])("nightly: %s is found by %s", async (bug, checker, minutes) => {
+])("nightly: the planted bug %s is caught by the %s checker", async (bug, checker, minutes) => {
   expect(await isFound(bug, checker, minutes)).toBe(true);
 });

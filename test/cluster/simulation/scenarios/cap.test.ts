@@ -14,21 +14,25 @@ interface Side {
   readonly keysUnequal: number;
 }
 
-/** By what each is seen, and the first seed that shows it; a few of them every time. */
+/**
+ * Each bug, the checker that catches it, and the first seed that exposes it. Only the first bug is
+ * tested outside the nightly run.
+ */
 const BUGS = [
   ["digest-as-data", "regular", 1],
   ["context-ignored", "reconciliation", 1],
   ["read-first-answer", "regular", 5],
 ].slice(0, isNightly ? 3 : 1) as [string, string, number][];
 
-describe("the scenario of one partition", () => {
-  test("strict quorums refuse the minority, sloppy ones answer it and reconcile", async () => {
+describe("the CAP scenario (one network partition)", () => {
+  test("strict quorums reject the minority; sloppy ones serve it and reconcile", async () => {
     const seeds = upTo(isNightly ? 100 : 1);
     const { violations, measures } = await runScenario(cap, {
       seeds,
       minutes: MINUTES,
       onSeed: (_seed, { timeline = [], virtualMs }) => {
-        // Two sides are cut from each other under both settings, which run one after the other.
+        // The network is partitioned in both the strict and the sloppy run, which follow each
+        // other.
         const cuts = timeline.filter(({ kind }) => kind === "fault partition");
         expect(cuts.map(({ startMs }) => startMs > virtualMs / 2)).toEqual([
           false,
@@ -52,7 +56,7 @@ describe("the scenario of one partition", () => {
     expect(ap).toMatchObject({ keysWithSiblingsAfter: 0, keysUnequal: 0 });
   });
 
-  test("the same seed gives the same digest, and the history tells both runs apart", async () => {
+  test("a seed has a stable digest, and the history keeps the two runs apart", async () => {
     const digests: string[] = [];
     const run = (seeds: number[]) =>
       runScenario(cap, {
@@ -76,18 +80,21 @@ describe("the scenario of one partition", () => {
     expect(digests[2]).not.toBe(digests[0]);
   });
 
-  test("of a part of the plan nothing is claimed that only the whole shows", async () => {
+  test("a subset of the plan is not held to claims that need the full plan", async () => {
     const kept = { faults: [], operations: [0, 1] };
     const { violations } = await runScenario(cap, { seeds: [1], minutes: MINUTES, kept });
     expect(violations).toEqual([]);
   });
 
-  test.each(BUGS)("%s is caught by %s", async (planted, checker, seed) => {
-    const { violations } = await runScenario(cap, {
-      seeds: [seed],
-      minutes: MINUTES,
-      planted,
-    });
-    expect(violations.map((it) => it.checker)).toContain(checker);
-  });
+  test.each(BUGS)(
+    "the planted bug %s is caught by the %s checker",
+    async (planted, checker, seed) => {
+      const { violations } = await runScenario(cap, {
+        seeds: [seed],
+        minutes: MINUTES,
+        planted,
+      });
+      expect(violations.map((it) => it.checker)).toContain(checker);
+    },
+  );
 });

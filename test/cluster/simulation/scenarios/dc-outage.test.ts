@@ -1,4 +1,4 @@
-// A data centre is lost, and comes back.
+// A data centre goes down, and later recovers.
 
 import { expect, test } from "vitest";
 import { dcOutage } from "../../../../cluster/simulation/scenarios/dc-outage.ts";
@@ -13,13 +13,15 @@ interface Level {
 }
 
 interface Figures {
+  /** By consistency level, for the clients in the data centres that stay up. */
   readonly left: Readonly<Record<string, Level>>;
   readonly hints: { readonly stored: number; readonly expired: number };
   readonly repair: { readonly keys: number };
 }
 
-test("who can goes on, who cannot is refused, and all is made good", async () => {
-  // By day the seed has two data centres, and half of the replicas is no majority.
+test("only levels that need the lost data centre fail, and it catches up later", async () => {
+  // The one seed outside the nightly run has two data centres, so half of the replicas remain,
+  // which is not a majority.
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures } = await runScenario(dcOutage, { seeds, minutes: MINUTES });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
@@ -47,15 +49,21 @@ test("who can goes on, who cannot is refused, and all is made good", async () =>
   }
 });
 
-/** By what each is seen, and the first seed that shows it; the first every time. */
+/**
+ * Each bug, the checker that catches it, and the first seed that exposes it. Only the first bug is
+ * tested outside the nightly run.
+ */
 const BUGS = [
   ["refused-is-written", "siblings", 1],
   ["each-quorum-by-sum", "levels", 2],
   ["return-unnoticed", "catch-up", 1],
 ].slice(0, isNightly ? 3 : 1) as [string, string, number][];
 
-test.each(BUGS)("%s is caught by %s", async (planted, checker, seed) => {
-  const options = { seeds: [seed], minutes: MINUTES, planted };
-  const { violations } = await runScenario(dcOutage, options);
-  expect(violations.map((it) => it.checker)).toContain(checker);
-});
+test.each(BUGS)(
+  "the planted bug %s is caught by the %s checker",
+  async (planted, checker, seed) => {
+    const options = { seeds: [seed], minutes: MINUTES, planted };
+    const { violations } = await runScenario(dcOutage, options);
+    expect(violations.map((it) => it.checker)).toContain(checker);
+  },
+);

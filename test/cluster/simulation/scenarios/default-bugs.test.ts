@@ -1,5 +1,5 @@
-// Every mistake that the nodes can make on purpose is seen by the judge that is there for it. With
-// RINGBENCH_NIGHTLY=1 all are tried, and a table is printed of how many seeds each took.
+// Every planted bug must be caught by the checker that is meant to catch it. With
+// RINGBENCH_NIGHTLY=1 all bugs are tested, and a table shows how many seeds each one needed.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SEEDS_MAX = 500;
 
-/** By bug: one that sees it. */
+/** For each bug, a checker that catches it. */
 const JUDGES: Readonly<Record<string, string>> = {
   "ack-after-one": "answers",
   "ack-before-durable": "lost-writes",
@@ -40,10 +40,10 @@ const JUDGES: Readonly<Record<string, string>> = {
   "wall-clock": "answers",
 };
 
-/** Seen in the first short seeds. */
+/** Bugs that are caught within the first few short seeds. */
 const QUICK = ["ack-after-one", "hints-forgotten", "read-one-less"];
 
-/** The first seed in which the judge sees the bug; undefined: none of the first `seedsMax`. */
+/** Returns the first of `seedsMax` seeds in which the bug's checker catches it, or undefined. */
 async function seedThatShows(
   bug: string,
   seedsMax: number,
@@ -64,7 +64,7 @@ async function seedThatShows(
 }
 
 describe("planted bugs", () => {
-  test("each is in the code of the product", () => {
+  test("all exist in the production code", () => {
     const sources = fs.globSync("cluster/**/*.ts", { exclude: ["cluster/simulation/**"] });
     const texts = sources.map((file) => fs.readFileSync(file, "utf8"));
     const isThere = (bug: string): boolean => {
@@ -73,13 +73,13 @@ describe("planted bugs", () => {
     expect(Object.keys(JUDGES).filter((bug) => !isThere(bug))).toEqual([]);
   });
 
-  test("each has a judge", () => {
+  test("all have a checker assigned", () => {
     const bugs = defaultScenario.bugs.map(({ name }) => name);
     expect(Object.keys(JUDGES).sort()).toEqual([...bugs].sort());
     expect(bugs.length).toBeGreaterThanOrEqual(15);
   });
 
-  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("%s is caught", async (bug) => {
+  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("%s is caught by its checker", async (bug) => {
     const seed = isNightly
       ? await seedThatShows(bug, SEEDS_MAX, 1)
       : await seedThatShows(bug, 6, 0.1);

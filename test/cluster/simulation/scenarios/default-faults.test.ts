@@ -5,7 +5,7 @@ import { Random } from "../../../../workloads/random.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 
-/** Who cannot hear whom while the fault is on, and what is left of it afterwards. */
+/** Returns the pairs of nodes that are disconnected during the fault, and after it has ended. */
 async function cutsOf(fault: SimulatedFault): Promise<{ during: string[]; after: string[] }> {
   const boot = () => ({ start: async () => {} });
   const world = new World({ random: new Random(1), nodes: NODES, faults: [fault], boot });
@@ -28,17 +28,17 @@ const SPELL = { atMs: 100, forMs: 100 };
 
 test.each<[string, SimulatedFault, string[]]>([
   [
-    "a bridge hears both sides",
+    "a bridge node reaches both sides of a partition",
     { kind: "partition", ...SPELL, group: ["n1", "n2"], bridge: "n5" },
     ["n1-n3", "n1-n4", "n2-n3", "n2-n4"],
   ],
   [
-    "in a ring each hears those beside it",
+    "in a ring partition each node reaches only its neighbours",
     { kind: "ring", ...SPELL, order: ["n1", "n2", "n3", "n4", "n5"], reach: 1 },
     ["n1-n3", "n1-n4", "n2-n4", "n2-n5", "n3-n5"],
   ],
   [
-    "a node that is clogged is so with everybody",
+    "a clogged node is cut off from all other nodes",
     { kind: "clog-node", ...SPELL, node: "n2" },
     ["n1-n2", "n2-n3", "n2-n4", "n2-n5"],
   ],
@@ -46,7 +46,7 @@ test.each<[string, SimulatedFault, string[]]>([
   expect(await cutsOf(fault)).toEqual({ during: cuts, after: [] });
 });
 
-test("a disk that is full refuses what does not fit, until there is room again", async () => {
+test("a full disk rejects writes that do not fit, until the fault ends", async () => {
   const told: string[] = [];
   const world = new World({
     random: new Random(1),
@@ -81,7 +81,7 @@ test("a disk that is full refuses what does not fit, until there is room again",
   expect(world.counts.byKind()).toEqual({ "full-disk": 1 });
 });
 
-test("noise arrives, and counts only where somebody hears it", async () => {
+test("noise datagrams are delivered, and counted only if the node is listening", async () => {
   let heard = 0;
   const world = new World({
     random: new Random(1),

@@ -19,17 +19,20 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
   return runScenario(defaultScenario, { seeds: [7], minutes: SHORT, ...options });
 }
 
-/** In no scenario: a simulated node opens in no time, and its disk has room for a few hints. */
+/**
+ * Probe marks that no scenario reaches: a simulated node starts instantly, and its disk always has
+ * space for a few hints.
+ */
 const UNREACHED = ["a client came before the node was open", "hints could not be written again"];
 
 describe("the default scenario", () => {
-  test("a seed has one digest, and two seeds have two", async () => {
+  test("gives the same digest for one seed, and a different one for another", async () => {
     const first = await run({});
     expect(first).toEqual(await run({}));
     expect((await run({ seeds: [8] })).digest).not.toBe(first.digest);
   });
 
-  test("no promise is broken in a few short seeds", async () => {
+  test("violates no guarantee in a few short seeds", async () => {
     const { violations, checked, operations, virtualHours } = await run({
       seeds: upTo(isNightly ? 8 : 4),
     });
@@ -41,7 +44,7 @@ describe("the default scenario", () => {
     ]);
   });
 
-  test("seeds differ in everything that can be set", () => {
+  test("varies every setting across seeds", () => {
     const seen = new Map<string, Set<string>>();
     const add = (name: string, value: unknown): void => {
       seen.set(name, (seen.get(name) ?? new Set()).add(JSON.stringify(value)));
@@ -82,7 +85,7 @@ describe("the default scenario", () => {
     expect(counts.fault).toBeGreaterThan(12);
   });
 
-  test("the list of marks is that of the product, with those that hints alone reach", () => {
+  test("and the hints scenario list every probe mark in the production code", () => {
     const folders = ["", "replication", "versioning", "client"];
     const files = folders.flatMap((folder) => {
       const dir = path.join("cluster", folder);
@@ -101,7 +104,7 @@ describe("the default scenario", () => {
 
   if (!isNightly) return;
 
-  test("what fails is made smaller, and still fails the same way", async () => {
+  test("shrinks a failing plan to a smaller one that fails the same checker", async () => {
     const planted = { seeds: [1], planted: "read-one-less" };
     const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
     const { plan, kept, checker } = violations.find((it) => it.checker === "answers")!;
@@ -111,7 +114,7 @@ describe("the default scenario", () => {
     expect(again.violations.map((it) => it.checker)).toContain(checker);
   });
 
-  test("200 seeds of a minute: nothing is broken, and everything has happened", async () => {
+  test("passes 200 one-minute seeds, which reach every fault kind and mark", async () => {
     let fewest = Number.POSITIVE_INFINITY;
     const { violations, faultsByKind, marks } = await run({
       seeds: upTo(200),

@@ -1,5 +1,5 @@
-// What is deleted stays deleted, and is forgotten in the end; the judges see the mistakes that
-// there are on purpose.
+// Deleted keys stay deleted and their tombstones are eventually removed. The checkers catch the
+// planted bugs.
 
 import { expect, test } from "vitest";
 import { deletes } from "../../../../cluster/simulation/scenarios/deletes.ts";
@@ -10,7 +10,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SHORT = 0.1;
 
-/** By bug, a seed of a quarter of a minute in which acknowledged writes are lost by it. */
+/** For each bug, a seed in which it loses acknowledged writes within a 15-second run. */
 const FOUND: Readonly<Record<string, number>> = {
   "give-back-unasked": 23,
   "old-members-keep-all": 29,
@@ -21,14 +21,14 @@ const FOUND: Readonly<Record<string, number>> = {
   "reap-whatever-is-there": 1,
 };
 
-test("nothing comes back, and after a quiet spell no tombstone is left", async () => {
+test("no deleted key is resurrected, and no tombstone remains after an idle period", async () => {
   const options = isNightly ? { seeds: upTo(200), minutes: 0.3 } : { seeds: [7], minutes: SHORT };
   const { violations, measures } = await runScenario(deletes, options);
   expect(violations).toEqual([]);
   expect(measures.counts?.keysForgotten).toBeGreaterThan(0);
 });
 
-test("a node that starts has room on its disk, also where a disk is full", () => {
+test("a full-disk fault never overlaps with the startup of its node", () => {
   let full = 0;
   for (const seed of upTo(40)) {
     const { faults } = drawPlan(deletes, new Random(seed), 1);
@@ -38,14 +38,14 @@ test("a node that starts has room on its disk, also where a disk is full", () =>
   expect(full).toBeGreaterThan(0);
 });
 
-test("what is written over a delete that goes is missed", async () => {
+test("a bug that removes a new write along with the tombstone is caught", async () => {
   const planted = "reap-whatever-is-there";
   const { violations } = await runScenario(deletes, { seeds: [7], minutes: SHORT, planted });
   expect(violations.map(({ checker }) => checker)).toContain("lost-writes");
 });
 
 test.runIf(isNightly).each(Object.entries(FOUND))(
-  "nightly: %s is caught",
+  "nightly: the planted bug %s is caught",
   async (planted, seed) => {
     const { violations } = await runScenario(deletes, { seeds: [seed], minutes: 0.25, planted });
     expect(violations.map(({ checker }) => checker)).toContain("lost-writes");

@@ -1,21 +1,21 @@
-// All that befalls a cluster, and all that it does about it, at once.
+// The scenario that combines all kinds of faults with all recovery mechanisms.
 
 import { expect, test } from "vitest";
 import { everything } from "../../../../cluster/simulation/scenarios/everything.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** With the first seed that shows each. */
+/** Each bug, with the first seed that exposes it. */
 test.each([
   ["transfer-from-none", 1],
   ["ack-before-durable", 6],
-])("%s is caught", async (planted, seed) => {
-  // By day one of them: each takes seconds.
+])("the planted bug %s is caught", async (planted, seed) => {
+  // Each run takes seconds, so only the first bug is tested outside the nightly run.
   if (!isNightly && seed > 1) return;
   const { violations } = await runScenario(everything, { seeds: [seed], minutes: 0.5, planted });
   expect(violations).not.toEqual([]);
 });
 
-test("nothing that is promised is broken while the ring changes and disks are lost", async () => {
+test("no guarantee is violated while the ring changes and disks are lost", async () => {
   const seeds = upTo(isNightly ? 300 : 2);
   const { violations, faultsByKind, marks, used } = await runScenario(everything, {
     seeds,

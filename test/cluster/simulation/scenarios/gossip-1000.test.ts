@@ -1,4 +1,5 @@
-// What many members cost each other. The thousand run with RINGBENCH_NIGHTLY=1; a hundred always.
+// The cost of gossip in a large cluster. The tests with 1000 members need RINGBENCH_NIGHTLY=1;
+// those with 100 always run.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -11,8 +12,8 @@ import { isNightly, runScenario } from "../run-scenario.ts";
 
 const CROWD = { members: 100, deaths: 10, detector: "swim", planted: undefined } as const;
 
-describe("a crowd of a hundred", () => {
-  test("by swim finds out about joins, changes and deaths within the bounds", async () => {
+describe("a cluster of 100 members", () => {
+  test("with SWIM detects joins, metadata changes and deaths within the bounds", async () => {
     const it = await measureGossip({ ...CROWD, random: new Random(5), afterMs: 30_000 });
     expect(it.joinMs).toBeLessThan(2000);
     expect(it.metaMs).toBeLessThan(2000);
@@ -23,7 +24,7 @@ describe("a crowd of a hundred", () => {
     expect(it.idleMessages).toBeLessThan(2.5);
   });
 
-  test.runIf(isNightly)("nightly: by phi accrual too, later and at a higher price", async () => {
+  test.runIf(isNightly)("nightly: with phi accrual is slower and costlier", async () => {
     const random = new Random(5);
     const it = await measureGossip({ ...CROWD, random, detector: "phi", afterMs: 60_000 });
     expect(it.joinMs).toBeLessThan(2000);
@@ -33,13 +34,13 @@ describe("a crowd of a hundred", () => {
     expect(it.idleBytes).toBeGreaterThan(500);
   });
 
-  test("that comes all at once knows itself soon", async () => {
+  test("that all start at once discover each other quickly", async () => {
     const it = await measureColdStart({ ...CROWD, random: new Random(5) });
     expect(it.mostMs).toBeLessThan(10_000);
     expect(it.allMs).toBeLessThan(90_000);
   });
 
-  test("is seen to be slow when a rumour is told once", async () => {
+  test("spreads updates slowly if a bug gossips each of them only once", async () => {
     const planted = "rumours-once";
     const random = new Random(5);
     const it = await measureGossip({ ...CROWD, random, planted, afterMs: 1000 });
@@ -49,13 +50,13 @@ describe("a crowd of a hundred", () => {
 
 if (isNightly) {
   describe("the scenario gossip-1000", () => {
-    test("holds its claims", async () => {
+    test("violates none of its claims", async () => {
       const { violations, measures } = await runScenario(gossip1000, { seeds: [1, 2], minutes: 1 });
       expect(violations.map(({ message }) => message)).toEqual([]);
       console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));
     });
 
-    test.each(gossip1000.bugs)("$name is seen: $description", async ({ name }) => {
+    test.each(gossip1000.bugs)("catches the planted bug $name: $description", async ({ name }) => {
       const { violations } = await runScenario(gossip1000, {
         seeds: [1],
         minutes: 1,

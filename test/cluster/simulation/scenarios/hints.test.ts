@@ -1,4 +1,4 @@
-// Nodes are away for long, and others keep what they miss.
+// Nodes are down for a long time, and other nodes store hints for the writes that they miss.
 
 import { describe, expect, test } from "vitest";
 import { hintsScenario } from "../../../../cluster/simulation/scenarios/hints.ts";
@@ -7,7 +7,9 @@ import { LAN_DELAY } from "../../../../cluster/simulation/world/network.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** By bug, the first short seed that shows it, and a judge that sees it there. */
+/**
+ * For each bug, the first short seed that exposes it, and a checker that catches it in that seed.
+ */
 const FOUND: Readonly<Record<string, readonly [seed: number, checker: string]>> = {
   "copy-given-up-early": [1, "hints"],
   "hint-expired-alone": [30, "copies"],
@@ -21,7 +23,7 @@ const FOUND: Readonly<Record<string, readonly [seed: number, checker: string]>> 
 const BY_DAY = ["hint-expired-alone", "hint-removed-early", "hints-forgotten"];
 const SHORT = 0.1;
 
-test("everything that was kept comes to its end, and nothing is lost", async () => {
+test("every stored hint is delivered, expired or superseded, and no write is lost", async () => {
   const seeds = upTo(isNightly ? 200 : 2);
   const minutes = isNightly ? 1 : SHORT;
   const { violations, measures, marks } = await runScenario(hintsScenario, { seeds, minutes });
@@ -34,7 +36,7 @@ test("everything that was kept comes to its end, and nothing is lost", async () 
   for (const mark of hintsScenario.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
 });
 
-test("what is sent during the faults arrives before the audit, also from slow nodes", () => {
+test("messages sent during the faults arrive before the audit, even from slow nodes", () => {
   const auditMs = 60_000 + 8000;
   let slow = 0;
   for (const seed of upTo(60)) {
@@ -53,7 +55,7 @@ test("what is sent during the faults arrives before the audit, also from slow no
 type Counts = Readonly<Record<string, number>>;
 
 describe("planted bugs", () => {
-  test("each has a seed", () => {
+  test("all have a known seed", () => {
     const names = hintsScenario.bugs.map(({ name }) => name);
     expect(Object.keys(FOUND).sort()).toEqual([...names].sort());
   });

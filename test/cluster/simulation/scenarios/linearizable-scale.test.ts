@@ -1,10 +1,10 @@
-// Voters that are replaced, under faults.
+// Ring changes replace the voters of a linearizable keyspace while faults are injected.
 
 import { expect, test } from "vitest";
 import { linearizableScale } from "../../../../cluster/simulation/scenarios/linearizable-scale.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-test("every key stays linearizable, and each change comes to its end", async () => {
+test("every key stays linearizable, and every ring change finishes", async () => {
   const seeds = upTo(isNightly ? 200 : 1);
   const options = { seeds, minutes: isNightly ? 0.5 : 0.2 };
   const { violations, measures, marks } = await runScenario(linearizableScale, options);
@@ -15,7 +15,8 @@ test("every key stays linearizable, and each change comes to its end", async () 
   expect(orders).toMatchObject({ linearizable: orders.histories, unknown: 0 });
 });
 
-// By day the search begins at the first seed that is known to show it.
+// Each bug, with the first seed known to expose it. Outside the nightly run, the search starts
+// there.
 const BUGS = [
   ["consensus-unread-keys", 1],
   ["former-voters-vote", 6],
@@ -23,11 +24,11 @@ const BUGS = [
   ["consensus-next-alone", 1],
 ] as const;
 
-test.each(BUGS.slice(0, isNightly ? 4 : 2))("%s is found", async (planted, first) => {
+test.each(BUGS.slice(0, isNightly ? 4 : 2))("the bug %s is caught", async (planted, first) => {
   for (let seed = isNightly ? 1 : first; seed < 500; seed++) {
     const options = { seeds: [seed], minutes: 0.2, planted };
     const { violations } = await runScenario(linearizableScale, options);
     if (violations.some(({ checker }) => checker === "linearizability")) return;
   }
-  expect.fail("no seed shows it");
+  expect.fail("no seed exposes the bug");
 });

@@ -9,7 +9,10 @@ import type {
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** A few of them every time, from the first seed on that is known to show it. */
+/**
+ * Each bug, with the first seed known to expose it. Outside the nightly run, only the first three
+ * are tested, starting at that seed.
+ */
 const BUGS = [
   ["consensus-amnesia-votes", 13],
   ["consensus-retry-twice", 1],
@@ -20,10 +23,13 @@ const BUGS = [
   ["consensus-no-promise", 1],
 ] as const;
 
-/** Seeds in which registers forget on purpose, so that nothing is claimed of the cut. */
+/**
+ * Seeds in which registers deliberately evict clients, so that availability during the partition is
+ * not checked.
+ */
 const FORGETFUL: ReadonlySet<number> = new Set([2]);
 
-/** The cut of a data centre in the plan of a seed. */
+/** Returns the partition that cuts off a data centre in the plan of a seed, if there is one. */
 function cutOf(seed: number): PartitionFault | undefined {
   const { faults, shape } = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
   return faults.find((fault): fault is PartitionFault => {
@@ -34,7 +40,7 @@ function cutOf(seed: number): PartitionFault | undefined {
 }
 
 describe("the scenario of a linearizable keyspace", () => {
-  test("every key is linearizable, and most of what was asked is answered", async () => {
+  test("keeps every key linearizable, and serves most requests", async () => {
     let swapped = 0;
     const seeds = upTo(isNightly ? 200 : 3);
     const { violations, measures, faultsByKind } = await runScenario(linearizable, {
@@ -70,37 +76,37 @@ describe("the scenario of a linearizable keyspace", () => {
   });
 
   test.each(BUGS.slice(0, isNightly ? BUGS.length : 3))(
-    "%s is caught by linearizability",
+    "catches the planted bug %s with the linearizability checker",
     async (planted, first) => {
-      // Each seed is a few hundred milliseconds; most bugs are seen by one of the first.
+      // Each seed takes a few hundred milliseconds, and most bugs are caught in the first few.
       for (let seed = isNightly ? 1 : first; seed <= (isNightly ? 1000 : 60); seed++) {
         const options = { seeds: [seed], minutes: 0.2, planted };
         const { violations } = await runScenario(linearizable, options);
         if (violations.some(({ checker }) => checker === "linearizability")) return;
       }
-      expect.fail("no seed shows it");
+      expect.fail("no seed exposes the bug");
     },
   );
 
-  test("with a data centre cut off the others go on, but not when all are", async () => {
+  test("stays available with one data centre cut off, but not with all of them", async () => {
     const seed = upTo(60).find((it) => cutOf(it) !== undefined && !FORGETFUL.has(it))!;
     const plan = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
     const judged = async (faults: readonly SimulatedFault[]) => {
       const random = new Random(seed).split("run");
       const { verdicts } = await linearizable.run({ ...plan, faults }, random, undefined);
       const { operations, violations } = verdicts.find((it) => it.checker === "availability")!;
-      return { hasAsked: operations > 0, violations: violations.length };
+      return { hasRequests: operations > 0, violations: violations.length };
     };
     const cut = cutOf(seed)!;
-    expect(await judged(plan.faults)).toEqual({ hasAsked: true, violations: 0 });
+    expect(await judged(plan.faults)).toEqual({ hasRequests: true, violations: 0 });
     const others = plan.shape.ringNodes.filter(({ id }) => !cut.group.includes(id));
     const group = others.filter(({ dc }) => dc === others[0]!.dc).map(({ id }) => id);
-    // Longer than a client waits.
+    // These partitions last longer than the client timeout.
     const longer = { ...cut, atMs: cut.atMs - 1, forMs: 4900 };
     const all = [...plan.faults, longer, { ...longer, group }];
-    expect(await judged(all)).toEqual({ hasAsked: true, violations: 1 });
-    // Without it there is nothing to judge.
+    expect(await judged(all)).toEqual({ hasRequests: true, violations: 1 });
+    // Without the partition there is nothing to check.
     const none = plan.faults.filter((fault) => fault.atMs !== cut.atMs);
-    expect(await judged(none)).toEqual({ hasAsked: false, violations: 0 });
+    expect(await judged(none)).toEqual({ hasRequests: false, violations: 0 });
   });
 });

@@ -12,7 +12,7 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 }
 
 describe("the scenario of lost actor state", () => {
-  test("with epochs no acknowledged write is lost, and no sibling is false", async () => {
+  test("with epochs, loses no acknowledged write and creates no false sibling", async () => {
     const { violations, faultsByKind, checked, marks, used, measures } = await run({
       seeds: upTo(isNightly ? 500 : 12),
       minutes: isNightly ? 1 : 0.3,
@@ -38,7 +38,7 @@ describe("the scenario of lost actor state", () => {
     );
   });
 
-  test("without epochs the two writes before the loss, or the one after it, vanish", async () => {
+  test("without epochs, loses acknowledged writes around a disk loss", async () => {
     const { violations } = await run({ seeds: upTo(isNightly ? 8 : 4), planted: "no-epochs" });
     const seeds = new Set(violations.map(({ seed }) => seed));
     expect(seeds.size).toBeGreaterThanOrEqual(isNightly ? 6 : 3);
@@ -50,14 +50,14 @@ describe("the scenario of lost actor state", () => {
     ["fresh-request-id", "siblings"],
     ["r-one", "regular"],
     ["w-one", "lost-writes"],
-  ])("%s is caught by %s, in each seed", async (planted, checker) => {
+  ])("catches the planted bug %s with the %s checker in every seed", async (planted, checker) => {
     const all = upTo(isNightly ? 4 : 2);
     const { violations } = await run({ seeds: all, planted });
     const seeds = violations.filter((it) => it.checker === checker).map(({ seed }) => seed);
     expect(seeds).toEqual(all);
   });
 
-  test("a write that was asked for twice is one version, where requests have names", async () => {
+  test("stores a retried write as one version, unless its request ID changes", async () => {
     const options = { seeds: upTo(isNightly ? 3 : 2) };
     const siblings = async (planted?: string): Promise<number> => {
       const most: number[] = [];
@@ -79,7 +79,7 @@ describe("the scenario of lost actor state", () => {
     expect(await siblings("fresh-request-id")).toBeGreaterThan(0);
   });
 
-  test("the story alone is enough: one lost disk and three writes", async () => {
+  test("exposes the bug with just one lost disk and three scripted writes", async () => {
     const plan = lostActorState.draw(new Random(1).split("plan"), 12_000);
     const story = plan.operations.flatMap(({ key }, i) => (key === "forgotten" ? [i] : []));
     const isOfStory = ({ atMs }: { atMs: number }) => atMs >= 3900 && atMs < 5000;

@@ -7,7 +7,7 @@ function run(options: Partial<SimulationOptions>) {
   return runScenario(lostUpdates, { seeds: [1], minutes: 0.2, ...options });
 }
 
-/** By what each is seen; a few of them every time. */
+/** Each bug, and the checker that catches it. Only the first is tested outside the nightly run. */
 const BUGS = [
   ["merge-overwrites", "lost-updates"],
   ["context-ignored", "siblings"],
@@ -15,7 +15,7 @@ const BUGS = [
 ].slice(0, isNightly ? 3 : 1) as [string, string][];
 
 describe("the scenario of lost updates", () => {
-  test("the last write that wins loses updates, siblings lose none", async () => {
+  test("loses updates with last-write-wins, and none with siblings", async () => {
     const { violations, measures } = await run({
       seeds: upTo(isNightly ? 100 : 2),
       minutes: isNightly ? 1 : 0.15,
@@ -29,12 +29,12 @@ describe("the scenario of lost updates", () => {
     expect(lww!.lostUpdateFraction).toBe(lww!.lostUpdates! / lww!.acknowledgedWrites!);
   });
 
-  test("of a part of the plan it is not claimed that something is lost", async () => {
+  test("does not expect lost updates from a subset of the plan", async () => {
     const { violations } = await run({ kept: { faults: [], operations: [0, 1] } });
     expect(violations).toEqual([]);
   });
 
-  test.each(BUGS)("%s is caught by %s", async (planted, checker) => {
+  test.each(BUGS)("catches the bug %s with the %s checker", async (planted, checker) => {
     const { violations } = await run({ seeds: [1], minutes: 0.3, planted });
     expect(violations.map((it) => it.checker)).toContain(checker);
   });

@@ -1,5 +1,5 @@
-// The promises of membership by seed, and mistakes on purpose that their judges must see. With
-// RINGBENCH_NIGHTLY=1 there are 1,000 seeds, and a table of how many seeds each mistake took.
+// Checks the guarantees of membership over many seeds, and that the checkers catch the planted
+// bugs. With RINGBENCH_NIGHTLY=1 it runs 1,000 seeds, and prints how many seeds each bug needed.
 
 import { describe, expect, test } from "vitest";
 import type { MemberPlan } from "../../../../cluster/simulation/membership/plan.ts";
@@ -10,7 +10,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SEEDS_MAX = 200;
 
-/** By bug: the judge that sees it. */
+/** For each bug, the checker that catches it. */
 const JUDGES: Readonly<Record<string, string>> = {
   "dead-forgotten": "accuracy",
   "dead-wins": "incarnations",
@@ -25,7 +25,7 @@ const JUDGES: Readonly<Record<string, string>> = {
   "suspicion-stays": "detection",
 };
 
-/** Seen in the first seeds. */
+/** Bugs that are caught within the first few seeds. */
 const QUICK = ["incarnation-anew", "no-refutation", "suspicion-stays"];
 
 async function seedThatShows(bug: string): Promise<number | undefined> {
@@ -44,7 +44,7 @@ async function seedThatShows(bug: string): Promise<number | undefined> {
 }
 
 describe("the membership scenario", () => {
-  test("every promise holds in every seed, and each was due", async () => {
+  test("upholds every guarantee in every seed, and exercises every checker", async () => {
     const seeds = upTo(isNightly ? 1000 : 8);
     const result = await runScenario(membershipScenario, { seeds, minutes: isNightly ? 1 : 0.2 });
     const { violations, checked, marks, faultsByKind, measures } = result;
@@ -61,12 +61,12 @@ describe("the membership scenario", () => {
     const kinds = ["disk-loss", "kill", "loss", "partition", "slow-node"];
     if (isNightly) kinds.push("clog", "clock-jump", "duplicate", "noise", "one-way", "reorder");
     expect(Object.keys(faultsByKind)).toEqual(expect.arrayContaining(kinds));
-    // Every death of the script was found out by all.
+    // Every scripted death was detected by all members.
     for (const it of Object.values(measures.counts as Record<string, Record<string, number>>)) {
       expect(it.found).toBe(it.deaths);
     }
-    // In the mean somebody probes a dead member after 1.6 intervals (SWIM, section 3.1), a second
-    // each at most; the bounds above are those of the worst case.
+    // On average some member probes a dead one after 1.6 intervals (SWIM, section 3.1) of at most
+    // one second each. The checkers above use the worst-case bounds.
     const figures = membershipScenario.computeMetrics!(measures.counts!) as Readonly<
       Record<string, { readonly firstSuspectMs: number }>
     >;
@@ -74,7 +74,7 @@ describe("the membership scenario", () => {
     if (isNightly) console.info(figures);
   });
 
-  test("plans have members, seeds, detectors and strangers of all kinds", () => {
+  test("draws all cluster sizes, seed counts, detectors and kinds of foreign node", () => {
     const shapes = upTo(200).map((seed) => {
       return (drawPlan(membershipScenario, new Random(seed), 1) as MemberPlan).shape;
     });
@@ -87,11 +87,11 @@ describe("the membership scenario", () => {
     expect(shapes.filter(({ seeds }) => seeds.length === 2).length).toBeGreaterThan(50);
   });
 
-  test("each mistake has its judge", () => {
+  test("has a checker for every planted bug", () => {
     expect(Object.keys(JUDGES)).toEqual(membershipScenario.bugs.map(({ name }) => name));
   });
 
-  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("%s is seen", async (bug) => {
+  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("catches the bug %s", async (bug) => {
     const seed = await seedThatShows(bug);
     expect(seed, `${bug} by ${JUDGES[bug]} within ${SEEDS_MAX} seeds`).toBeGreaterThan(0);
     if (isNightly) console.info(`${bug}: ${JUDGES[bug]}, seed ${seed}`);

@@ -6,7 +6,7 @@ import { plainQuorum } from "../../../../cluster/simulation/scenarios/plain-quor
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 describe("the scenario of plain quorums", () => {
-  test("every seed is regular, and has a key that is not linearizable", async () => {
+  test("has regular semantics in every seed, but one key is not linearizable", async () => {
     const stories: HistoryEvent[][] = [];
     const seeds = upTo(isNightly ? 200 : 3);
     const { violations, measures, checked } = await runScenario(plainQuorum, {
@@ -36,7 +36,7 @@ describe("the scenario of plain quorums", () => {
 
   test.each(
     isNightly ? ["read-first-answer", "digest-as-data", "ack-after-one"] : ["read-first-answer"],
-  )("%s is caught", async (planted) => {
+  )("catches the planted bug %s", async (planted) => {
     const options = { seeds: upTo(isNightly ? 10 : 1), minutes: 0.3, planted };
     const { violations } = await runScenario(plainQuorum, options);
     expect(violations.map(({ checker }) => checker)).toContain("regular");

@@ -13,7 +13,7 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 }
 
 describe("the register scenario", () => {
-  test("no promise is broken, while every kind of fault changes outcomes", async () => {
+  test("violates no guarantee, while every kind of fault takes effect", async () => {
     const seeds = upTo(isNightly ? 500 : 6);
     const minutes = isNightly ? 1 : 0.3;
     const { violations, faultsByKind, checked, marks } = await run({ seeds, minutes });
@@ -39,8 +39,9 @@ describe("the register scenario", () => {
     );
   });
 
-  test.each(registerScenario.bugs)("$name is caught: $description", async ({ name }) => {
-    // The seeds that pass without it are the same. By day the search begins where one is known.
+  test.each(registerScenario.bugs)("catches the bug $name: $description", async ({ name }) => {
+    // These seeds pass without the bug. Outside the nightly run, start at a seed known to expose
+    // it.
     const first = !isNightly && name === "blind-store" ? 12 : 1;
     let isCaught = false;
     await run({
@@ -56,7 +57,7 @@ describe("the register scenario", () => {
     expect(isCaught).toBe(true);
   });
 
-  test.runIf(isNightly)("nightly: what fails is made smaller, and fails the same way", async () => {
+  test.runIf(isNightly)("nightly: shrinks a failing plan, keeping the failure", async () => {
     const options = { seeds: [1], planted: "small-quorum" };
     let attempts = 0;
     const { violations } = await run({

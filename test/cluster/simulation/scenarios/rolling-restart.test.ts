@@ -1,4 +1,4 @@
-// Every node is started anew, one after the other.
+// All nodes are restarted, one after another.
 
 import { expect, test } from "vitest";
 import { rollingRestart } from "../../../../cluster/simulation/scenarios/rolling-restart.ts";
@@ -6,7 +6,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.1;
 
-test("no request fails, and an orderly stop leaves little to repair", async () => {
+test("no request fails, and a graceful stop leaves little to repair", async () => {
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures, faultsByKind } = await runScenario(rollingRestart, {
     seeds,
@@ -17,14 +17,14 @@ test("no request fails, and an orderly stop leaves little to repair", async () =
   const { stopped, killed } = rollingRestart.computeMetrics!(measures.counts!);
   expect(stopped).toMatchObject({ availability: 1, epochsTaken: 0 });
   expect(killed).toMatchObject({ availability: 1 });
-  // The comparison can tell: what a kill cuts off is missing.
+  // As a control, killing the nodes instead does cause new epochs and repairs.
   expect((killed as { epochsTaken: number }).epochsTaken).toBeGreaterThan(10);
   expect((killed as { repair: { keys: number } }).repair.keys).toBeGreaterThan(5);
 });
 
 const BUGS = ["clean-stop-forgotten", "stop-undrained"].slice(0, isNightly ? 2 : 1);
 
-test.each(BUGS)("%s is caught", async (planted) => {
+test.each(BUGS)("the planted bug %s is caught", async (planted) => {
   const { violations } = await runScenario(rollingRestart, {
     seeds: [1],
     minutes: MINUTES,

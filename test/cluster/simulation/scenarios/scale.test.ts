@@ -1,4 +1,4 @@
-// The ring changes three times under faults, while clients ask.
+// The ring changes three times while faults are injected and clients send requests.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterPlan } from "../../../../cluster/simulation/cluster/plan.ts";
@@ -7,12 +7,12 @@ import { drawPlan } from "../../../../cluster/simulation/simulate.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-// By day one seed, in which a change is given up.
+// Outside the nightly run, each scenario uses one seed in which a change is abandoned.
 describe.each([
   [scaleOut, 8],
   [scaleIn, 6],
 ])("$name", (scenario, seed) => {
-  test("loses nothing, and every change comes to its end", async () => {
+  test("loses no write, and every ring change finishes", async () => {
     const options = isNightly
       ? { seeds: upTo(200), minutes: 0.5 }
       : { seeds: [seed], minutes: 0.2 };
@@ -24,7 +24,7 @@ describe.each([
   });
 });
 
-test("with lww, no clock jumps so far that replicas refuse its writes", () => {
+test("with lww, no clock jumps far enough for replicas to reject its writes", () => {
   let jumps = 0;
   for (const seed of upTo(40)) {
     const { shape, faults } = drawPlan(scaleOut, new Random(seed), 1) as ClusterPlan;
@@ -35,15 +35,15 @@ test("with lww, no clock jumps so far that replicas refuse its writes", () => {
       jumps++;
       const off = (offMs.get(fault.node) ?? 0) + fault.byMs;
       offMs.set(fault.node, off);
-      // Replicas accept 10 s between two clocks, which are up to 500 ms apart from the start.
+      // Replicas accept a skew of 10 s between two clocks, and clocks start up to 500 ms apart.
       expect(Math.abs(off), `seed ${seed}`).toBeLessThan(4500);
     }
   }
   expect(jumps).toBeGreaterThan(0);
 });
 
-// The search begins at the first seed that is known to show it. By day scenario `everything` has
-// some of them.
+// Each bug, its checker, and the first seed known to expose it. Outside the nightly run, the
+// `everything` scenario covers some of these bugs.
 const BUGS = [
   ["step-before-all-know", "regular", 3],
   ["transfer-without-the-dead", "regular", 3],
@@ -51,11 +51,11 @@ const BUGS = [
   ["transfer-not-resumed", "changes", 1],
 ] as const;
 
-test.runIf(isNightly).each(BUGS)("nightly: %s is found", async (planted, judge, first) => {
+test.runIf(isNightly).each(BUGS)("nightly: %s is caught", async (planted, judge, first) => {
   for (let seed = first; seed < 500; seed++) {
     const options = { seeds: [seed], minutes: 0.2, planted };
     const { violations } = await runScenario(scaleOut, options);
     if (violations.some(({ checker }) => checker === judge)) return;
   }
-  expect.fail("no seed shows it");
+  expect.fail("no seed exposes the bug");
 });

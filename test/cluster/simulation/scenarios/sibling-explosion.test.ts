@@ -3,7 +3,7 @@ import type { HistoryEvent } from "../../../../cluster/checking/history.ts";
 import { siblingExplosion } from "../../../../cluster/simulation/scenarios/sibling-explosion.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** By dvv; each by the client whose it is. */
+/** Returns the numbers put in the dvv run, and checks that the expected client put each one. */
 function numbersPut(history: readonly HistoryEvent[]): number[] {
   const numbers: number[] = [];
   for (const { type, key, value, session } of history) {
@@ -16,7 +16,7 @@ function numbersPut(history: readonly HistoryEvent[]): number[] {
 }
 
 describe("the scenario of sibling explosion", () => {
-  test("two siblings by dvv, every put by vector-clock, numbers lost by lww", async () => {
+  test("dvv keeps two siblings, vector clocks one per put, and lww loses values", async () => {
     const seeds = upTo(isNightly ? 50 : 1);
     const numbers: number[] = [];
     const { violations, measures, digest } = await runScenario(siblingExplosion, {
@@ -42,11 +42,12 @@ describe("the scenario of sibling explosion", () => {
     expect(numbers.sort((a, b) => a - b)).toEqual(Array.from({ length: 99 }, (_, i) => i));
   });
 
-  test("a write that ignores its context explodes with dvv, too", async () => {
+  test("a bug that ignores the write context causes an explosion with dvv too", async () => {
     const planted = "context-ignored";
     const { violations } = await runScenario(siblingExplosion, { seeds: [1], minutes: 1, planted });
     expect(violations.find(({ checker }) => checker === "explosion")?.message).toBe(
-      "dvv: 99 siblings with 99 numbers are left of 99 puts",
+      "dvv: after 99 puts, 99 siblings with 99 distinct numbers " +
+        "remain, expected 2 siblings with 99 numbers",
     );
     expect(violations.map(({ checker }) => checker)).toContain("siblings");
   });

@@ -1,4 +1,4 @@
-// Disks are lost, and damaged, under clients and all other faults.
+// Disks are lost or corrupted while clients send requests and all other faults are injected.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -7,11 +7,11 @@ import {
 } from "../../../../cluster/simulation/scenarios/store-losses.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-/** By day a seed in which every disk is damaged at once; lost ones are in rebuild/ as well. */
+/** Outside the nightly run, one seed corrupts every disk at once. Other tests cover lost disks. */
 describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])(
   "$name",
   (scenario) => {
-    test("takes nothing from anybody, and every store is filled again", async () => {
+    test("loses no acknowledged write, and every store is rebuilt", async () => {
       const drawn = isNightly
         ? { seeds: upTo(200), minutes: 0.25 }
         : { seeds: [11], minutes: 0.15 };
@@ -26,7 +26,7 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
   },
 );
 
-/** With the first seed that shows each. */
+/** Each bug, with the first seed that exposes it. */
 const FOUND = [
   { scenario: diskLoss, planted: "rebuilt-from-one", seed: 3 },
   { scenario: diskLoss, planted: "serves-while-rebuilding", seed: 3 },
@@ -36,9 +36,9 @@ const FOUND = [
   { scenario: corruptionScenario, planted: "sound-keys-given-up", seed: 27, by: "lost-writes" },
 ];
 
-// By day one of them: each takes a second.
+// Each run takes a second, so only the first bug is tested outside the nightly run.
 test.each(isNightly ? FOUND : FOUND.slice(0, 1))(
-  "$planted is found",
+  "the planted bug $planted is caught",
   async ({ scenario, planted, seed, by = "regular" }) => {
     const { violations } = await runScenario(scenario, { seeds: [seed], minutes: 0.25, planted });
     expect(violations.map(({ checker }) => checker)).toContain(by);
