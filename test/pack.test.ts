@@ -1,10 +1,10 @@
-// The package as a stranger gets it: installed into an empty folder, and run there by the Node that
-// runs this test.
+// Tests the package as a new user gets it: installed into an empty folder, and run there by the
+// Node that runs this test.
 //
-// CI tries the main job and every export (RINGBENCH_INSTALL=1), from the tarball and from the
-// address of a repository, by the commands of the README. Nightly runs do that with every version
-// of npm. They also look closer at the tarball, installed without optional dependencies, so that it
-// is proved that the native engines may be absent.
+// With RINGBENCH_INSTALL=1, CI follows the README's commands to install from the tarball and from a
+// Git URL, then runs the default benchmark and imports every export. Nightly runs do that with
+// every version of npm. They also inspect the tarball, installed without optional dependencies to
+// prove that the native engines may be absent.
 
 import { execFile, spawnSync } from "node:child_process";
 import {
@@ -37,13 +37,15 @@ const PACKAGE = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as 
 let room: string;
 let installed: string;
 
-/** Our Node first on the PATH, and nothing of the npm that may have started this test. */
+/**
+ * Returns an environment with this test's Node first on the PATH, and no inherited npm variables.
+ */
 function environment(): NodeJS.ProcessEnv {
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH}`;
   return { ...machineEnvironment(), PATH: path };
 }
 
-/** As a user's shell: with the Node of the machine, which may be an old one. */
+/** Returns the environment of a user's shell, with the system's Node, which may be old. */
 function machineEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
@@ -58,7 +60,7 @@ function machineEnvironment(): NodeJS.ProcessEnv {
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const whenNightly = describe.skipIf(!isNightly);
 
-/** Runs a command to its end and gives what it printed; a failure shows both streams. */
+/** Runs a command to completion and returns its stdout. A failure shows both streams. */
 function run(cwd: string, command: string, ...args: string[]): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
@@ -75,10 +77,14 @@ function ringbench(...args: string[]): string {
   return run(room, join(room, "node_modules", ".bin", "ringbench"), ...args);
 }
 
-// Installing takes minutes on a busy machine, in which vitest must hear of this process.
+// Installing takes minutes on a busy machine. It is asynchronous so that this process keeps
+// responding to vitest.
 const execute = promisify(execFile);
 
-/** Requires all exports, and compiles and judges the example, in a CommonJS folder of the home. */
+/**
+ * In a CommonJS subfolder, requires all exports, then compiles the example engine and runs the
+ * conformance suite on it.
+ */
 async function judgeCompiled(home: string): Promise<void> {
   const project = join(home, "common");
   mkdirSync(join(project, "src"), { recursive: true });
@@ -114,7 +120,7 @@ async function runLibraryExamples(home: string): Promise<void> {
     return execute(process.execPath, args, { cwd: home, env: environment() });
   };
   const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-  // The project has no types of Node, so the declarations must not need them.
+  // The project does not have @types/node, so the declarations must not depend on it.
   const compile = () => node(compiler, "--strict", "--noEmit", "--module", "nodenext", "bench.mts");
   writeFileSync(join(home, "bench.mts"), program!.replace("repeat", "repaet"));
   await expect(compile()).rejects.toMatchObject({ stdout: expect.stringContaining("repaet") });
@@ -136,18 +142,18 @@ async function runLibraryExamples(home: string): Promise<void> {
 }
 
 const isInstalled = process.env.RINGBENCH_INSTALL === "1";
-const SOURCES = ["a tarball", "the address of a repository"] as const;
+const SOURCES = ["a tarball", "a Git URL"] as const;
 
 const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, source }))).filter(
-  // Other runs install twice, and give the harder source to the strictest npm.
+  // Outside nightly runs there are only two installs. The strictest npm gets the Git URL.
   ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
 );
 const README_COMMANDS = readCommands(readText("README.md"), "## In another project");
-/** From a git address, npm first installs the development packages of a clone, and builds it. */
+/** With a Git URL, npm first installs the dev dependencies of a clone, and builds it. */
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const README_ADDRESS = "git+file:///path/to/a/clone";
 
-/** Makes a project in `home`, and runs all but the last of the README's commands there. */
+/** Creates a project in `home`, and runs all but the last of the README's commands there. */
 async function installByReadme(source: string, home: string, env: NodeJS.ProcessEnv) {
   mkdirSync(home);
   let address = `"git+file://${ROOT}"`;
@@ -158,7 +164,7 @@ async function installByReadme(source: string, home: string, env: NodeJS.Process
   writeFileSync(join(home, "package.json"), '{ "private": true, "type": "module" }\n');
   const script = README_COMMANDS.slice(0, -1).join("\n").replace(README_ADDRESS, address);
   await execute("sh", ["-ec", script], { cwd: home, env });
-  // Without the package, npx would ask the registry for somebody else's.
+  // Without the package, npx would fetch an unrelated one of that name from the registry.
   expect(existsSync(join(home, "node_modules", ".bin", "ringbench"))).toBe(true);
 }
 
@@ -178,12 +184,12 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-  test("the project has a Node of its own", async () => {
+  test("the project has its own Node", async () => {
     expect((await shell("npm --version")).stdout).toMatch(new RegExp(`^${npm}\\.`));
     expect((await shell("node_modules/.bin/node --version")).stdout).toMatch(/^v26\./);
   });
 
-  test("the main job runs, and leaves its report", async () => {
+  test("the default benchmark runs and writes its report", async () => {
     const size = "--seconds 12 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${README_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("workloada");
@@ -194,7 +200,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     expect(existsSync(join(home, "report", "report.html"))).toBe(true);
   });
 
-  test("help names pages that are there", async () => {
+  test("help refers to docs pages that exist", async () => {
     const command = join(home, "node_modules", ".bin", "ringbench");
     const { stdout } = await execute(command, ["gate", "--help"], {
       cwd: home,
@@ -215,19 +221,19 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     expect(stdout).toBe("all\n");
   });
 
-  test("a project by `npm init` has an engine, compiled by tsc to CommonJS", async () => {
+  test("a user engine that tsc compiles to CommonJS conforms", async () => {
     await judgeCompiled(home);
   });
 
-  test("the examples of the library compile and run", () => runLibraryExamples(home));
+  test("the examples in docs/library.md compile and run", () => runLibraryExamples(home));
 
   const old = olderNode(process.env);
   test.skipIf(old === undefined)(
-    "an older Node is told what it needs (needs an older Node)",
+    "an older Node gets an error with the required version (needs an older Node)",
     async () => {
       const program = ["--input-type=module", "-e", 'import "ringbench";'];
       const refused = execute(old!, program, { cwd: home });
-      await expect(refused).rejects.toThrow("ringbench needs Node 24 or newer, and this is ");
+      await expect(refused).rejects.toThrow("ringbench requires Node 24 or newer, found ");
     },
   );
 });
@@ -252,14 +258,14 @@ afterAll(() => {
 });
 
 whenNightly("nightly: the tarball", () => {
-  /** Files of the installed package, without those that npm puts in by itself. */
+  /** Lists the files of the installed package. */
   function files(): string[] {
     return readdirSync(installed, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
   }
 
-  test("holds the code of the package, its licence, its manual, and nothing else", () => {
+  test("contains only the package's code, licence and docs", () => {
     const rest = files().filter(
       (path) =>
         !/^dist\/(engines|cluster|workloads|bench|reports)\//.test(path) &&
@@ -274,7 +280,7 @@ whenNightly("nightly: the tarball", () => {
     expect(sources.sort()).toEqual(EXAMPLES.map((name) => `docs/examples/${name}`));
   });
 
-  test("holds no path of this machine", () => {
+  test("contains no paths of the build machine", () => {
     const machine = [ROOT, `${homedir()}/`];
     for (const path of files()) {
       const text = readFileSync(join(installed, path), "utf8");
@@ -282,14 +288,14 @@ whenNightly("nightly: the tarball", () => {
     }
   });
 
-  test("holds every file that package.json exports", () => {
+  test("contains every file that package.json exports", () => {
     const targets = Object.values(PACKAGE.exports).flatMap((target) =>
       typeof target === "string" ? [target] : Object.values(target),
     );
     for (const target of targets) expect(existsSync(join(installed, target)), target).toBe(true);
   });
 
-  test("left the optional native engines out", () => {
+  test("installs without the optional native engines", () => {
     for (const name of ["classic-level", "lmdb", "@nxtedition/rocksdb"]) {
       expect(existsSync(join(room, "node_modules", name)), name).toBe(false);
     }
@@ -297,7 +303,7 @@ whenNightly("nightly: the tarball", () => {
 });
 
 whenNightly("nightly: as a library", () => {
-  test("its modules load, and its declarations are found and mean something", () => {
+  test("its modules load, and its type declarations catch a type error", () => {
     const program = `
       import { EngineError, type Engine } from "ringbench";
       import * as conformance from "ringbench/conformance";
@@ -307,7 +313,7 @@ whenNightly("nightly: as a library", () => {
     writeFileSync(join(room, "use.ts"), program);
     expect(run(room, process.execPath, "use.ts")).toBe("x function object\n");
 
-    // So do the examples of the documentation, as strictly as our own code.
+    // The examples in the docs must also compile under the repository's strict settings.
     const project = {
       extends: join(ROOT, "tsconfig.json"),
       compilerOptions: { typeRoots: [join(ROOT, "node_modules", "@types")] },
@@ -324,7 +330,7 @@ whenNightly("nightly: as a library", () => {
 });
 
 whenNightly("nightly: the lsm engine", () => {
-  test("says in one line what it misses when optional packages were left out", () => {
+  test("names the missing optional package in a one-line error", () => {
     const program = `
       import { loadEngine } from "ringbench";
       await loadEngine("lsm").catch(({ code, message }) => console.log(code, message));
@@ -332,14 +338,14 @@ whenNightly("nightly: the lsm engine", () => {
     writeFileSync(join(room, "absent.ts"), program);
     const said = run(room, process.execPath, "absent.ts");
     expect(said).toMatch(
-      /^ENGINE_UNAVAILABLE engine lsm does not load: .*--omit=optional\?\); .*\n$/,
+      /^ENGINE_UNAVAILABLE cannot load engine lsm: .*--omit=optional\?\); .*\n$/,
     );
-    // From here on it is there: the native part of lz4-napi, for this machine.
+    // The remaining tests need lz4-napi's native binding for this machine, so install it now.
     const bindings = join("node_modules", "@antoniomuso");
     cpSync(join(ROOT, bindings), join(room, bindings), { recursive: true });
   });
 
-  test("flushes and compacts on a worker thread out of the package", () => {
+  test("flushes and compacts on a worker thread from the installed package", () => {
     const program = `
       import { openEngine, type EngineEvent } from "ringbench";
       const ended: string[] = [];
@@ -351,8 +357,8 @@ whenNightly("nightly: the lsm engine", () => {
       const key = (i: number) => new TextEncoder().encode(String(i));
       for (let i = 0; i < 5_000; i++) await engine.put(key(i), new Uint8Array(100).fill(i));
       await engine.compact();
-      const wrong = Array.from({ length: 5_000 }, async (_, i) => (await engine.get(key(i)))?.[99]);
-      const found = (await Promise.all(wrong)).filter((byte, i) => byte === (i & 255)).length;
+      const reads = Array.from({ length: 5_000 }, async (_, i) => (await engine.get(key(i)))?.[99]);
+      const found = (await Promise.all(reads)).filter((byte, i) => byte === (i & 255)).length;
       await engine.close();
       console.log(workers, found, ended.includes("flush"), ended.includes("compaction"));
     `;
@@ -361,8 +367,8 @@ whenNightly("nightly: the lsm engine", () => {
   });
 });
 
-whenNightly("nightly: an engine of the user's own", () => {
-  test("conforms, run by its file name; and a folder is verified", () => {
+whenNightly("nightly: a user-defined engine", () => {
+  test("conforms when given by file name, and `verify` checks a store", () => {
     const filter = ["--filter", "basics", "--no-bench", "--json"];
     const { passed, failed } = JSON.parse(ringbench("conform", "./tiny-engine.ts", ...filter));
     expect({ failed }).toEqual({ failed: 0 });
@@ -371,7 +377,7 @@ whenNightly("nightly: an engine of the user's own", () => {
   });
 });
 
-whenNightly("nightly: a store of the user's own", () => {
+whenNightly("nightly: a user-defined store", () => {
   test("conforms", () => {
     const address = `./tiny-store.ts#files://${room}/records`;
     expect(ringbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
@@ -379,7 +385,7 @@ whenNightly("nightly: a store of the user's own", () => {
 });
 
 whenNightly("nightly: the Level adapter", () => {
-  test("opens, writes and reads out of the package", () => {
+  test("opens, writes and reads from the installed package", () => {
     const program = `
       import { RingbenchLevel } from "ringbench/level";
       const db = new RingbenchLevel<string, string>("level-data", { engine: "lsm" });
@@ -393,7 +399,7 @@ whenNightly("nightly: the Level adapter", () => {
 });
 
 whenNightly("nightly: the conformance suite", () => {
-  test("runs a case that starts another process out of the package", () => {
+  test("runs a case that starts another process, from the installed package", () => {
     const program = `
       import { loadEngine, nodeFileSystem } from "ringbench";
       import { conformanceCases, runConformanceCase } from "ringbench/conformance";

@@ -1,5 +1,5 @@
-// The starter projects as a stranger gets them: made from the tarball with the Node of the machine,
-// committed, cloned, and run there by the steps of their own workflows.
+// Tests the starter projects as a new user gets them. Each is generated from the tarball with the
+// system's Node, committed, cloned, and then run with the steps of its own CI workflow.
 
 import { execFile } from "node:child_process";
 import fs from "node:fs";
@@ -16,7 +16,7 @@ const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
 let room: string;
 
-/** As a user's shell: with the Node of the machine, and nothing of the job that runs this test. */
+/** Returns the environment of a user's shell: the system's Node, and no test-runner variables. */
 function environment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
@@ -68,7 +68,7 @@ async function runWorkflow(repository: string): Promise<{ clone: string; out: st
 function edit(file: string, ...changes: (readonly [string, string])[]): void {
   let text = fs.readFileSync(file, "utf8");
   for (const [before, after] of changes) {
-    if (!text.includes(before)) throw new Error(`${file} lacks ${before}`);
+    if (!text.includes(before)) throw new Error(`${file} does not contain ${before}`);
     text = text.replace(before, after);
   }
   fs.writeFileSync(file, text);
@@ -80,18 +80,18 @@ const STORE = `exports.Store = class extends Map {
   }
 };
 `;
-/** A read takes a millisecond instead of a microsecond. */
+/** Makes a read take a millisecond instead of a microsecond. */
 const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);";
 
 const isInstalled = process.env.RINGBENCH_INSTALL === "1";
 
-/** Each installs three times, beside all other tests. */
+/** Each test installs packages three times, concurrently with all other tests. */
 const LONG = { timeout: 1_800_000 };
 
 describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG, () => {
   beforeAll(async () => {
     room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
-    // A copy is packed, since other tests build in the checkout at the same time.
+    // Pack a copy, because other tests build in the checkout at the same time.
     const copy = path.join(room, "sources");
     const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
     for (const file of listed.split("\0").filter((name) => name !== "")) {
@@ -103,12 +103,12 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
     await shell(copy, "npm pack --pack-destination ..");
     await shell(room, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
-    // The projects must need neither where they were.
+    // The projects must not depend on the sources or on the tarball's original location.
     await shell(room, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
   });
   afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
 
-  test.concurrent("the CI of an engine is green, and leaves a report", async ({ expect }) => {
+  test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
     await ringbenchNew(room, "engine mine");
     const dir = path.join(room, "mine");
     await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
@@ -118,7 +118,7 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
     expect(await shell(clone, "git status --porcelain")).toBe("");
 
-    // The one in CommonJS has the same packages.
+    // The CommonJS starter has the same dependencies, so reuse the installed ones.
     await ringbenchNew(room, "engine common --type commonjs");
     const common = path.join(room, "common");
     fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
@@ -129,7 +129,7 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
   const withEachNpm = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1").for(NPM_VERSIONS);
 
   withEachNpm("nightly: the manual's commands work with npm %i", async (npm, { expect }) => {
-    // Outside of `room`, where npx would find the ringbench that is installed there.
+    // Use a separate directory, or npx would find the ringbench installed for the other tests.
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
     try {
       fs.cpSync(path.join(room, "packed"), dir, { recursive: true });
@@ -143,7 +143,7 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     }
   });
 
-  test.concurrent("the CI of a gate is green, and finds a slowdown", async ({ expect }) => {
+  test.concurrent("the gate starter passes its CI and detects a slowdown", async ({ expect }) => {
     const dir = path.join(room, "store");
     fs.mkdirSync(dir);
     fs.writeFileSync(path.join(dir, "index.js"), STORE);
@@ -158,7 +158,7 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
     edit(path.join(home, "gate.sh"), ["fillrandom,readrandom", short]);
     await shell(home, `${LOCK}; ${COMMIT}`);
-    // The commit that adds the gate has no base, so no noise can fail it.
+    // The commit that adds the gate has no baseline, so noise cannot make it fail.
     const { clone, out } = await runWorkflow(dir);
     expect(out).toMatch(/^new/m);
 

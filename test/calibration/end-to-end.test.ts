@@ -37,7 +37,7 @@ test("no output prefers one of two identical entries, and the result is publisha
   });
   expect(verdicts).toEqual(["undecided"]);
   expect(out).toContain("inconclusive");
-  expect(out).not.toMatch(/\btake |\b(one|two) (led|was fastest)/);
+  expect(out).not.toMatch(/\b[Rr]ecommended: |\b(one|two) (led|was fastest)/);
   expect(await cli("publish", dir, "--check")).toMatchObject({ exit: 0 });
 });
 
@@ -50,9 +50,11 @@ test.each([1, 2])(
       claims: ["one p99 < two", "one p99 < 1 s"],
       workload: { name: "workloada", records: 50, operations: 200, value: 100 },
     });
-    expect(err).toContain('the claim "one p99 < two" will be undecided: it compares entries');
+    expect(err).toContain(
+      'the claim "one p99 < two" will be undecided: comparing entries requires',
+    );
     expect(claims).toMatchObject([
-      { verdict: "undecided", reason: expect.stringContaining("one seed") },
+      { verdict: "undecided", reason: expect.stringContaining("a single seed") },
       { verdict: "holds", reason: "with this seed" },
     ]);
   },

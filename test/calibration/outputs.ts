@@ -108,7 +108,7 @@ export function askAdvice(result: Result): Answer {
     return { ...row, perOperation, staleness, cluster: { nodes: 3, n: 3, r: 2, w: 2 } } as Row;
   });
   const advice = listRunAdvice({ ...result, rows }, () => QUORUM_RUN as unknown as PlannedRun);
-  const [, better] = /: take (\w+):/.exec(advice.at(-1)!) ?? [];
+  const [, better] = /Recommended: (\w+)[;,]/.exec(advice.at(-1)!) ?? [];
   if (better === undefined) return { leads: [] };
   const others = listStores(result).filter((name) => name !== better);
   return { leads: others.map((worse) => ({ better, worse })) };

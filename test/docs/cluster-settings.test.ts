@@ -1,5 +1,5 @@
-// docs/settings.md against the cluster: every table has the settings that the code takes, and no
-// other, with its defaults and ranges.
+// Checks docs/settings.md against the cluster code: each table lists exactly the settings that the
+// code accepts, with their defaults and ranges.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -24,7 +24,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (...names: string[]): string => fs.readFileSync(path.join(ROOT, ...names), "utf8");
 const page = read("docs/settings.md");
 
-/** The cells of the rows of a section, without the marks of code. */
+/** Returns the table rows of a section as cells, without backticks. */
 function rowsOf(title: string): string[][] {
   const section = page.split(/^# /m).find((text) => text.startsWith(`${title}\n`));
   expect(section, title).toBeDefined();
@@ -35,7 +35,7 @@ function rowsOf(title: string): string[][] {
   });
 }
 
-/** The names of the fields of an interface. */
+/** Returns the field names of an interface, parsed from its source file. */
 function fieldsOf(file: string, name: string): string[] {
   const found = new RegExp(`interface ${name}\\b[^{]*\\{(.*?)\\n\\}`, "s").exec(read(file));
   expect(found, name).not.toBeNull();
@@ -49,7 +49,7 @@ const NODE = rowsOf("Settings of a node");
 const AUTOSCALE = rowsOf("Settings of an autoscaler");
 const OPTIONS = "cluster/client/options.ts";
 
-describe("each table has the settings of the code", () => {
+describe("each table lists the settings that the code declares", () => {
   const named = (prefix: string, names: readonly string[]) => names.map((it) => `${prefix}.${it}`);
   const ofMode = fieldsOf("cluster/wire/message.ts", "ReadMode");
   const ofLevel = fieldsOf("cluster/replication/consistency.ts", "Consistency");
@@ -81,7 +81,7 @@ describe("each table has the settings of the code", () => {
     expect(rows.map(([name]) => name!).sort()).toEqual([...fields].sort());
   });
 
-  test("the flags of a cluster in this process", () => {
+  test("flags of an in-process cluster", () => {
     const rows = rowsOf("Settings of a cluster in this process");
     const listed = rows.flatMap(([flags]) => flags!.split(", "));
     const { all } = new SpecFields("cluster", [], CLUSTER_SETTINGS);
@@ -94,7 +94,7 @@ const number = (text: string): number => Number(text.replaceAll(",", ""));
 const code = (act: () => unknown): string => {
   try {
     act();
-    return "taken";
+    return "accepted";
   } catch (error) {
     return (error as ClusterError).code;
   }
@@ -102,8 +102,8 @@ const code = (act: () => unknown): string => {
 const BASE = { name: "data", replicas: { dc1: 3 } } as const;
 const keyspaceOf = (more: object): KeyspaceSettings => ({ ...BASE, ...more });
 
-describe("defaults and ranges", () => {
-  test("of a keyspace", () => {
+describe("the documented defaults and ranges match the code", () => {
+  test("for a keyspace", () => {
     const keyspace: Record<string, unknown> = { ...createKeyspace(BASE) };
     for (const [name = "", unless = "", range = ""] of KEYSPACE) {
       if (unless.startsWith("none")) continue;
@@ -113,7 +113,7 @@ describe("defaults and ranges", () => {
       const values = typeof given === "number" ? [least, most] : range.split(", ");
       const wrong = typeof given === "number" ? [least! - 1, most! + 1, 1.5] : ["other"];
       for (const value of values)
-        expect(code(() => createKeyspace(keyspaceOf({ [name]: value })))).toBe("taken");
+        expect(code(() => createKeyspace(keyspaceOf({ [name]: value })))).toBe("accepted");
       for (const value of wrong) {
         const refused = code(() => createKeyspace(keyspaceOf({ [name]: value })));
         expect(refused, `${name} ${value}`).toBe("CLUSTER_SETTINGS");
@@ -122,10 +122,10 @@ describe("defaults and ranges", () => {
     for (const replicas of [{ a: 17 }, { a: 9, b: 8 }, { a: 0 }, {}]) {
       expect(code(() => createKeyspace(keyspaceOf({ replicas })))).toBe("CLUSTER_SETTINGS");
     }
-    expect(code(() => createKeyspace(keyspaceOf({ replicas: { a: 16, b: 0 } })))).toBe("taken");
+    expect(code(() => createKeyspace(keyspaceOf({ replicas: { a: 16, b: 0 } })))).toBe("accepted");
   });
 
-  test("of a client", () => {
+  test("for a client", () => {
     const base = { ring: undefined as never, keyspaces: [] } satisfies ClientOptions;
     const limits = resolveClientLimits(base);
     const seen: string[] = [];
@@ -136,15 +136,15 @@ describe("defaults and ranges", () => {
       const [from, most] = range.replace("above ", "").split(" to ").map(number);
       const isOpen = range.startsWith("above ");
       const of = (value: number) => code(() => resolveClientLimits({ ...base, [name]: value }));
-      expect(of(isOpen ? 0.001 : from!), name).toBe("taken");
-      expect(of(most!), name).toBe("taken");
+      expect(of(isOpen ? 0.001 : from!), name).toBe("accepted");
+      expect(of(most!), name).toBe("accepted");
       expect(of(isOpen ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");
       expect(of(most! + 1), name).toBe("CLUSTER_SETTINGS");
     }
     expect(seen.sort()).toEqual(Object.keys(limits).sort());
   });
 
-  test("of an autoscaler", () => {
+  test("for an autoscaler", () => {
     const base = { min: 3, max: 6 };
     const all = createAutoscale(base);
     const of = (more: Partial<AutoscaleSettings>) =>
@@ -155,8 +155,8 @@ describe("defaults and ranges", () => {
       if (!unless.startsWith("none")) expect(unless.replaceAll(",", ""), name).toBe(String(given));
       if (name === "isDryRun") continue;
       const [least, most] = range.split(" to ").map(known);
-      // A bound of one setting may be another, which has a bound by this one.
-      expect(of({ [name]: least }), name).toBe("taken");
+      // A bound may be another setting, so each setting is varied with the others fixed.
+      expect(of({ [name]: least }), name).toBe("accepted");
       expect(of({ [name]: least! - 0.01 }), name).toBe("CLUSTER_SETTINGS");
       expect(of({ [name]: most! * 1.01 + 1 }), name).toBe("CLUSTER_SETTINGS");
     }
@@ -164,7 +164,7 @@ describe("defaults and ranges", () => {
     expect(of({ maximum: 7 } as object)).toBe("CLUSTER_SETTINGS");
   });
 
-  test("of a request", () => {
+  test("for a request", () => {
     const row = (name: string): string[] => REQUEST.find(([it]) => it === name)!;
     for (const [name, value] of Object.entries(READ_MODE)) {
       expect(row(`mode.${name}`)[2]).toBe(String(value));
@@ -173,7 +173,7 @@ describe("defaults and ranges", () => {
     expect(levels.split(", ")).toEqual([...LEVELS]);
   });
 
-  test("of a node", () => {
+  test("for a node", () => {
     const [, unless] = NODE.find(([name]) => name === "requestsMax")!;
     const limits = read("cluster/replication/request-table.ts");
     expect(limits).toContain(`const REQUESTS_MAX = ${number(unless!)};`);

@@ -1,4 +1,4 @@
-// The image is not built in tests. These keep its files in step with the package.
+// The tests do not build the container image. They only check that its files match the package.
 
 import { expect, test } from "vitest";
 import { readText } from "../tidy/checkout.ts";
@@ -6,17 +6,17 @@ import { readText } from "../tidy/checkout.ts";
 const containerfile = readText("Containerfile");
 const manifest = JSON.parse(readText("package.json"));
 
-test("the image links the command of the package", () => {
+test("the image links the package's executable", () => {
   expect(containerfile).toContain(`/ringbench/${manifest.bin.ringbench} /usr/local/bin/ringbench`);
 });
 
-test("the command runs through the script that gives its files to the user", () => {
+test("the entrypoint is the script that sets the ownership of output files", () => {
   const script = "container-entrypoint.sh";
   expect(containerfile).toContain(`\nCOPY scripts/${script} /usr/local/bin/\n`);
   expect(containerfile).toContain(`\nENTRYPOINT ["tini", "--", "${script}", "ringbench"]\n`);
 });
 
-test("the script that `npm ci` runs is copied before", () => {
+test("the prepare script is copied before `npm ci` runs it", () => {
   const [before] = containerfile.split("RUN npm ci");
   const scripts = new Set<string>(manifest.scripts.prepare.match(/scripts\/\S+/g));
   expect(scripts.size).toBeGreaterThan(0);
@@ -30,7 +30,7 @@ test("Node and the drivers have versions in the lock file", () => {
   expect(names.filter((name) => packages[`node_modules/${name}`] === undefined)).toEqual([]);
 });
 
-test("what Git ignores stays out of the build", () => {
+test(".dockerignore covers everything in .gitignore", () => {
   const ignored = readText(".gitignore").trim().split("\n");
   const patterns = ignored.map((line) => `**/${line.replace(/\/$/, "")}`);
   expect(readText(".dockerignore").split("\n")).toEqual(expect.arrayContaining(patterns));

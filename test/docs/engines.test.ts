@@ -1,4 +1,4 @@
-// docs/engines.md against the engines: its table says what each of them supports.
+// Checks the capability table in docs/engines.md against the engines.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -15,7 +15,7 @@ const [head, , ...rows] = section!
 const yes = (has: boolean) => (has ? "yes" : "no");
 const count = (bytes: number) => bytes.toLocaleString("en");
 
-/** What the rows say of an engine, from the top. */
+/** Returns the expected cells of an engine's column, from top to bottom. */
 function cellsOf(supports: Capabilities): string[] {
   const { durability, minKeyBytes, maxKeyBytes } = supports;
   return [
@@ -30,7 +30,7 @@ function cellsOf(supports: Capabilities): string[] {
   ];
 }
 
-test.each(engineNames().filter((name) => name !== "null"))("what %s can do", async (name) => {
+test.each(engineNames().filter((name) => name !== "null"))("the docs match %s", async (name) => {
   const column = head!.findIndex((cell) => cell.includes(`\`${name}\``));
   const { supports } = await loadEngine(name);
   expect(rows.map((cells) => cells[column]!.trim())).toEqual(cellsOf(supports));
@@ -41,7 +41,7 @@ test.each(engineNames().filter((name) => name !== "null"))("what %s can do", asy
     atomicBatch: true,
     maxValueBytes: 64 * 1024 * 1024,
   });
-  // The page names those of which a loss of power may take synced writes on macOS.
+  // The page lists the engines that may lose synced writes in a power failure on macOS.
   const macos = page.split("\n").find((line) => line.startsWith("- On macOS"))!;
   expect(macos.includes(`\`${name}\``)).toBe(supports.weakSyncOn?.includes("darwin") ?? false);
 });

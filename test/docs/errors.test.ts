@@ -1,5 +1,5 @@
-// docs/errors.md against the sources: every code stands in its table and the other way round, with
-// the exit code that the command line gives it.
+// Checks docs/errors.md against the sources: its table lists exactly the error codes in the code,
+// each with the exit code that the CLI uses for it.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -42,7 +42,7 @@ function codesOfSources(): string[] {
   return [...new Set(files.flatMap((file) => codesOf(fs.readFileSync(file, "utf8"))))].sort();
 }
 
-/** The cells of a table's rows, those of its head left out. */
+/** Returns the cells of a table's rows, without its header. */
 function tableRows(markdown: string, heading: string): string[][] {
   const section = markdown.split(`\n## ${heading}\n`)[1]?.split("\n## ")[0] ?? "";
   const rows = section.split("\n").filter((line) => line.startsWith("|"));
@@ -74,12 +74,12 @@ const page = fs.readFileSync(path.join(ROOT, "docs", "errors.md"), "utf8");
 const rows = tableRows(page, "Codes");
 const listed = rows.map(([code]) => codesOf(code!)[0] ?? `no code in ${code}`);
 
-describe("the table of codes", () => {
-  test("has every code of the sources, once, and no other", () => {
+describe("the table of error codes", () => {
+  test("lists every code in the sources exactly once, and no other", () => {
     expect([...listed].sort()).toEqual(codesOfSources());
   });
 
-  test.each(rows)("%s says when, what to do, and how the command line leaves", (code, ...cells) => {
+  test.each(rows)("%s has a cause, advice and the correct exit code", (code, ...cells) => {
     const [when, what, exit] = cells;
     expect(cells).toHaveLength(3);
     expect(when).toMatch(/\.$/);
@@ -88,12 +88,12 @@ describe("the table of codes", () => {
   });
 });
 
-test("the table of exit codes has each of them", () => {
+test("the table of exit codes lists every exit code", () => {
   const exits = tableRows(page, "Exit codes").map(([exit]) => Number(exit));
   expect(exits).toEqual(Object.values(Exit).sort((a, b) => a - b));
 });
 
-test("the pages that it points at are there", () => {
+test("the files that docs/errors.md links to exist", () => {
   for (const [, target] of page.matchAll(/\]\(([^)#]+)\)/g)) {
     expect(fs.existsSync(path.join(ROOT, "docs", target!)), target).toBe(true);
   }

@@ -1,5 +1,4 @@
-// What README.md and the pages tell a reader to type leaves the checkout as git knows it, and is
-// there to be typed.
+// Checks that the examples in README.md and docs/ work, and that they leave the Git checkout clean.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,7 +12,7 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (name: string) => fs.readFileSync(path.join(ROOT, name), "utf8");
 const pages = ["README.md", "docs/own-engine.md", "docs/level.md"].map(read).join("\n");
 
-test("the folders of the examples are ignored", () => {
+test("the output folders of the examples are in .gitignore", () => {
   const typed = pages
     .split("\n")
     .filter((line) => /^(?: {4}|\|)/.test(line))
@@ -24,7 +23,7 @@ test("the folders of the examples are ignored", () => {
   for (const each of folders) expect(rules).toContain(`${each.split("/")[0]}/`);
 });
 
-test("the first examples of ycsb need no file, and belong to one engine", async () => {
+test("the first ycsb examples need no workload file, and all use one engine", async () => {
   for (const phase of [["load"], ["run"], []]) {
     const { out } = await cli("ycsb", ...phase, "--help", "--all");
     const examples = out.split("Examples:\n")[1]!.split("\n\n")[0]!.replaceAll("\\\n", " ");
@@ -34,12 +33,12 @@ test("the first examples of ycsb need no file, and belong to one engine", async 
     expect(lines.length).toBeGreaterThan(2);
     expect(new Set(lines.map((line) => /--engine (\S+)/.exec(line)![1]))).toHaveLength(1);
     for (const line of lines.slice(0, 3)) expect(line).toMatch(/--preset workload[a-f]/);
-    expect(out).toContain("come with YCSB");
+    expect(out).toContain("ship with YCSB");
   }
 });
 
-test("every engine that docs/level.md lets one read figures of has them", async () => {
-  // The program of the page, for each of our engines.
+test("the program in docs/level.md can read the statistics of each built-in engine", async () => {
+  // The first program on the page, which runs below with each built-in engine.
   const [, code] = /```ts\n([\s\S]*?)```/.exec(read("docs/level.md")) ?? [];
   const level = JSON.stringify(new URL("../../engines/level/level.ts", import.meta.url).href);
   for (const engine of ["hashlog", "lsm", "memory"]) {
@@ -58,7 +57,7 @@ test("every engine that docs/level.md lets one read figures of has them", async 
   }
 });
 
-/** Runs a program of a page in a folder of its own, on the sources. */
+/** Runs a program from the docs in a temp directory, importing ringbench from the sources. */
 function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
   const here = (file: string) => JSON.stringify(new URL(`../../${file}`, import.meta.url).href);
   const text = code
@@ -68,7 +67,7 @@ function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
     .replaceAll('"ringbench/random"', here("workloads/random.ts"));
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
-    // The quickest to judge.
+    // The null engine is the fastest to run the conformance suite on.
     const engine = `export { nullModule as engine } from ${here("engines/null/null.ts")};\n`;
     fs.writeFileSync(path.join(dir, "mine.ts"), engine);
     fs.writeFileSync(path.join(dir, "program.ts"), text);
@@ -87,7 +86,7 @@ const programsIn = (page: string) => {
   return [...read(page).matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code]) => code!);
 };
 
-test("the programs of docs/programs.md ask a cluster, and are one", async () => {
+test("the programs in docs/programs.md query a cluster and embed one", async () => {
   const [client, nodes] = programsIn("docs/programs.md");
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
@@ -101,17 +100,17 @@ test("the programs of docs/programs.md ask a cluster, and are one", async () => 
   }
 });
 
-test("the program of docs/engines.md writes in one thread, and reads in another", () => {
+test("the program in docs/engines.md writes in one thread and reads in another", () => {
   const [code] = programsIn("docs/engines.md");
   expect(runProgram(code!)).toBe("hello\n");
 });
 
-test("the program of docs/own-engine.md judges an engine", () => {
+test("the program in docs/own-engine.md runs the conformance suite", () => {
   const [code] = programsIn("docs/own-engine.md");
   expect(runProgram(code!)).toMatch(/^errors: .*\n[\s\S]*\n0 \[\]\n$/);
 });
 
-test("the program of docs/ring.md plans, and finds the replicas of a key", () => {
+test("the program in docs/ring.md plans a ring and finds the replicas of a key", () => {
   const [code] = programsIn("docs/ring.md");
   expect(runProgram(code!)).toMatch(/^2 16 0\n\[ 'n\d', 'n\d' \] \[\]\n$/);
 });

@@ -1,4 +1,4 @@
-// The table of settings in docs/experiments.md is that of the program. This writes it:
+// Checks that the settings table in docs/experiments.md matches the code. To regenerate it, run
 // `npx vitest run test/docs/experiments.test.ts -u`.
 
 import fs from "node:fs";
@@ -16,8 +16,8 @@ function rowOf({ path, text, default: value = "", targets }: (typeof SETTINGS)[n
 }
 
 /**
- * The shorter list: of the targets that know a setting, or of those that do not. Nobody expects
- * settings of a store where there is none.
+ * Lists the targets that support a setting or, if that list is shorter, the targets that do not.
+ * Targets without a store are never listed as exceptions.
  */
 function whichOf(targets: readonly TargetKind[] = STORE_TARGETS): string {
   const others = STORE_TARGETS.filter((each) => !targets.includes(each));
@@ -25,7 +25,7 @@ function whichOf(targets: readonly TargetKind[] = STORE_TARGETS): string {
   return others.length < targets.length ? `not ${others.join(", ")}` : targets.join(", ");
 }
 
-test("docs/experiments.md has every setting as the table has it", async () => {
+test("docs/experiments.md lists every setting as it is declared", async () => {
   const page = fs.readFileSync(PAGE, "utf8");
   const [before, after] = page.split(HEAD);
   const rows = SETTINGS.filter(({ isGroup }) => !isGroup).map(rowOf);

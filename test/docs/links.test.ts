@@ -1,5 +1,5 @@
-// The manual as it stands in the published package: every link of its pages leads to a file that is
-// packed, and so does every page that help and errors name.
+// Checks the docs as they are published in the npm package: every link, and every page named in
+// help or error messages, must point to a file in the package.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -16,7 +16,7 @@ interface Packed {
   readonly files: readonly { readonly path: string }[];
 }
 
-/** What npm would pack, `dist/` aside, which is not built here. */
+/** Returns the files that npm would pack, except for `dist/`, which is not built here. */
 function packedFiles(): Set<string> {
   const words = ["pack", "--dry-run", "--json", "--ignore-scripts"];
   const [tarball] = JSON.parse(execFileSync("npm", words, { cwd: ROOT, encoding: "utf8" })) as [
@@ -30,7 +30,10 @@ const isPacked = (target: string) =>
   packed.has(target) || [...packed].some((file) => file.startsWith(`${target}/`));
 const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
 
-/** As GitHub names a heading: in small letters, with dashes for spaces, without other signs. */
+/**
+ * Returns a page's heading anchors as GitHub derives them: lower case, with dashes for spaces and
+ * without punctuation.
+ */
 function anchorsOf(page: string): Set<string> {
   const headings = [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, title]) => title!);
   return new Set(
@@ -44,7 +47,7 @@ function anchorsOf(page: string): Set<string> {
   );
 }
 
-test("every link of a page that is packed leads somewhere", () => {
+test("no page in the package has a broken link", () => {
   const pages = [...packed].filter((file) => file.endsWith(".md"));
   expect(pages).toContain("README.md");
   expect(pages).toContain("docs/errors.md");
@@ -62,7 +65,7 @@ test("every link of a page that is packed leads somewhere", () => {
   expect(dead).toEqual([]);
 });
 
-test("every page that the program names is packed", () => {
+test("every page that the program mentions is in the package", () => {
   const sources = [...readCheckout()].filter(([file]) =>
     /^(?:engines|cluster|workloads|reports|bench)\/.*\.ts$/.test(file),
   );
@@ -74,7 +77,7 @@ test("every page that the program names is packed", () => {
   expect(named.filter(({ page }) => !packed.has(page))).toEqual([]);
 });
 
-test("help names its pages by a path that leads there from any folder", async () => {
+test("help refers to docs by a path that is valid from the working directory", async () => {
   const home = process.cwd();
   try {
     process.chdir(path.join(ROOT, "test"));

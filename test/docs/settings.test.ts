@@ -1,5 +1,5 @@
-// docs/settings.md against the engines: each of them has the settings of the table, and no other.
-// `npm run -s settings:record` rewrites its tables from the declarations.
+// Checks docs/settings.md against the engines: each engine has exactly the settings in the table.
+// `npm run -s settings:record` regenerates the tables from the declarations.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -42,7 +42,7 @@ const profileRows = modules.flatMap((module) =>
   ]),
 );
 
-/** Replaces the rows of the table whose header begins with these words. */
+/** Replaces the rows of the table whose header line starts with `header`. */
 function withRows(text: string, header: string, cells: readonly string[][]): string {
   const lines = text.split("\n");
   const first = lines.findIndex((line) => line.startsWith(header)) + 2;
@@ -59,11 +59,14 @@ const rows = [
   ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
 ];
 
-test("the tables are as declared; else run `npm run -s settings:record`", async () => {
+test("the tables match the declarations (update: `npm run -s settings:record`)", async () => {
   await expect(page).toMatchFileSnapshot(PAGE);
 });
 
-/** As the refusal of a name that no engine has lists them; undefined: its package is absent. */
+/**
+ * Returns the settings that an engine lists when it rejects an unknown one, or undefined if the
+ * engine's package is not installed.
+ */
 async function settingsOf(engine: string): Promise<string[] | undefined> {
   const settings = { noSuchSetting: 1 };
   const error = await inTempDir((dir) =>
@@ -73,17 +76,20 @@ async function settingsOf(engine: string): Promise<string[] | undefined> {
   const { code, message } = error as EngineError;
   if (code === "ENGINE_UNAVAILABLE") return undefined;
   expect(code, message).toBe("ENGINE_OPTION");
-  if (message.includes("it has none")) return [];
-  return /it has (.*)$/.exec(message)![1]!.split(", ");
+  if (message.includes("this engine has no settings")) return [];
+  return /valid settings: (.*)$/.exec(message)![1]!.split(", ");
 }
 
-test.each(engineNames())("the settings of %s", async (engine) => {
+test.each(engineNames())("the docs list the settings of %s", async (engine) => {
   const listed = rows.filter(([, of]) => of === engine).map(([, , name]) => name!);
   const actual = await settingsOf(engine);
   if (actual !== undefined) expect(listed.sort()).toEqual(actual.sort());
 });
 
-/** `4 KiB`, `10,000` or `true`; undefined for one that depends on others. */
+/**
+ * Parses a documented default such as `4 KiB`, `10,000` or `true`. Returns undefined for a default
+ * that depends on other settings.
+ */
 function defaultIn(name: string, text: string): unknown {
   const plain = text.replaceAll("`", "").replaceAll(",", "");
   return /^[\d.]+( [KMG]iB)?$|^true$|^false$/.test(plain)
@@ -91,7 +97,7 @@ function defaultIn(name: string, text: string): unknown {
     : undefined;
 }
 
-test.each(engineNames())("the defaults of %s", async (engine) => {
+test.each(engineNames())("the docs have the defaults of %s", async (engine) => {
   const defaults = (await loadEngine(engine)).defaults?.(CACHE_BYTES) ?? {};
   const listed = rows.filter(([, of]) => of === engine);
   expect(Object.keys(defaults).sort()).toEqual(listed.map(([, , name]) => name!).sort());
@@ -101,7 +107,7 @@ test.each(engineNames())("the defaults of %s", async (engine) => {
   }
 });
 
-test("the help of engines says where they stand", async () => {
+test("the help of `engines` says where the settings are documented", async () => {
   const { out } = await cli("engines", "--help", "--all");
   expect(out).toContain("docs/settings.md");
   expect(out).toContain("`ringbench settings`");

@@ -1,4 +1,4 @@
-// The outputs in docs/simulation.md are what their commands print.
+// Checks that the outputs quoted in docs/simulation.md match what their commands print.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -9,7 +9,8 @@ const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ npm run -s ringbench -- (.+)\n((?: {
   ([, command, output]) => ({ command: command!, output: output! }),
 );
 
-const withoutTimes = (text: string): string => text.replace(/ in [\d.]+ s| \(\S+ a second\)/g, "");
+const withoutTimes = (text: string): string =>
+  text.replace(/ in [\d.]+ s| \(\S+ per second\)/g, "");
 
 test("the page shows a digest", () => {
   expect(EXAMPLES.map(({ output }) => output).join("")).toMatch(/digest +[0-9a-f]{16}/);

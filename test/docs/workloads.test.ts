@@ -1,4 +1,4 @@
-// docs/workloads.md has every workload, and every property with its default.
+// Checks that docs/workloads.md lists every workload, and every property with its default.
 
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
@@ -8,7 +8,7 @@ import { named } from "../workloads/patterns/patterns.ts";
 const page = fs.readFileSync("docs/workloads.md", "utf8");
 
 describe.each(PATTERNS.map(({ name }) => name))("%s", (name) => {
-  test("is on the page, with what it takes", () => {
+  test("is documented with its properties", () => {
     expect(page).toContain(`| \`${name}\` |`);
     if (name === "mixgraph" || name === "trace") return;
     const { valuesize, ...others } = named(name).properties;

@@ -1,8 +1,10 @@
-// Preloaded with `--import`: makes this Linux process resemble the `process.platform` in the
-// variable IMITATED_PLATFORM. It hides /proc, /sys and /dev/shm, which only Linux has.
+// Preloaded with `--import`, this makes a Linux process resemble the platform named in the
+// environment variable IMITATED_PLATFORM. It overrides `process.platform`, and hides /proc, /sys
+// and /dev/shm, which only Linux has.
 //
-// Only ringbench sees the other platform. Packages see the real one, since they choose their native
-// binaries by it. System calls remain those of Linux, so this is no test of the other kernel.
+// Only ringbench sees the other platform. Dependencies see the real one, since they use it to
+// choose their native binaries. System calls remain those of Linux, so this does not test the other
+// kernel.
 
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
@@ -31,7 +33,7 @@ syncBuiltinESMExports();
 const real = process.platform;
 Object.defineProperty(process, "platform", {
   get() {
-    // The lines are the message, this getter, and its caller.
+    // The first three lines of the stack are the message, this getter, and its caller.
     const caller = new Error().stack?.split("\n")[2] ?? "";
     return /node_modules|[( ]node:/.test(caller) ? real : (imitated ?? real);
   },

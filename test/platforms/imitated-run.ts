@@ -6,7 +6,7 @@ import path from "node:path";
 const PRELOAD = new URL("./imitate.ts", import.meta.url).href;
 export const MAIN = path.resolve("bench/cli/main.ts");
 
-/** Processes that the program starts see the same platform. */
+/** Runs Node with the imitated platform, which its child processes inherit. */
 export function runImitated(
   platform: NodeJS.Platform,
   cwd: string,

@@ -1,5 +1,5 @@
-// The `prepare` script of package.json when the Node that `npm ci` installed cannot start. A shell
-// script stands in for that Node, and prints what the loader of such a system prints.
+// Tests the `prepare` script of package.json when the Node that `npm ci` installed cannot start. A
+// shell script stands in for that Node, and prints the dynamic loader's error for such a system.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { olderNode } from "../skips/skips.ts";
 
-/** Returns a clone without packages, except for a `node` with this text. */
+/** Creates a clone whose only installed package is a `node` script with the given contents. */
 function cloneWith(nodeScript: string): string {
   const dir = fs.realpathSync(newDir());
   for (const file of ["package.json", "scripts/prepare.js"]) fs.cpSync(file, path.join(dir, file));
@@ -17,7 +17,7 @@ function cloneWith(nodeScript: string): string {
   return dir;
 }
 
-/** Runs a shell command with the variables of `npm ci`. Returns only the lines of ringbench. */
+/** Runs a shell command with the variables that `npm ci` sets. Returns only ringbench's lines. */
 function runAsNpm(dir: string, command: string, npmNode = process.execPath) {
   const env = {
     PATH: path.join(dir, "node_modules/.bin"),
@@ -35,12 +35,12 @@ const failingWith = (message: string) => `#!/bin/sh\necho "${message}" >&2\nexit
 const NO_LIBATOMIC = failingWith(
   "node: error while loading shared libraries: libatomic.so.1: cannot open shared object file",
 );
-/** Starting it fails with ENOENT, as a program for glibc does on Alpine. */
+/** Running this fails with ENOENT, as a glibc binary does on Alpine. */
 const NO_LOADER = "#!/no/such/ld-linux.so\n";
-const NEEDS_GLIBC = /needs glibc.*Alpine.*install Node 24 or later .*`npm ci --omit=dev`/;
+const NEEDS_GLIBC = /requires glibc.*Alpine.*install Node 24 or later .*`npm ci --omit=dev`/;
 
 test.each([
-  ["without libatomic", NO_LIBATOMIC, /needs the library libatomic; .*apt-get install libatomic1/],
+  ["without libatomic", NO_LIBATOMIC, /requires libatomic; .*apt-get install libatomic1/],
   ["on Alpine", NO_LOADER, NEEDS_GLIBC],
   [
     "on Alpine with gcompat",
@@ -52,32 +52,35 @@ test.each([
     failingWith("node: libc.so.6: version GLIBC_2.28 not found"),
     /version GLIBC_2\.28 not found; install Node 24 or later/,
   ],
-  ["after a crash", "#!/bin/sh\nkill -KILL $$\n", /it ended with SIGKILL; install Node 24/],
+  ["after a crash", "#!/bin/sh\nkill -KILL $$\n", /it terminated with SIGKILL; install Node 24/],
 ])("npm ci fails %s, with the cause and the fix", (_, nodeScript, advice) => {
   const { status, lines } = runAsNpm(cloneWith(nodeScript), PREPARE);
   expect({ status, lines }).toEqual({ status: 1, lines: [expect.stringMatching(advice)] });
   expect(lines[0]).toContain("ENGINE_UNAVAILABLE: the Node that npm installed cannot start");
 });
 
-test("npm ci says nothing if the installed Node starts", () => {
+test("npm ci prints nothing if the installed Node starts", () => {
   const dir = cloneWith(`#!/bin/sh\nexec "${process.execPath}" "$@"\n`);
   expect(runAsNpm(dir, PREPARE)).toEqual({ status: 0, lines: [] });
 });
 
-// Alpine's shell skips a program without a loader, so that the Node of the system runs the script.
+// Alpine's shell skips a program without a loader, so the system's Node runs the script.
 const BY_SYSTEM_NODE = '"$npm_node_execpath" scripts/prepare.js';
 
-test("a new Node of the system may replace the installed one", () => {
+test("a recent system Node is used if the installed one cannot start", () => {
   expect(runAsNpm(cloneWith(NO_LOADER), BY_SYSTEM_NODE)).toEqual({
     status: 0,
-    lines: [expect.stringContaining(`so Node ${process.versions.node} of this system is used`)],
+    lines: [expect.stringContaining(`so the system's Node ${process.versions.node} is used`)],
   });
 });
 
 const older = olderNode(process.env);
-test.skipIf(older === undefined)("an old one may not (needs an older Node)", () => {
-  expect(runAsNpm(cloneWith(NO_LOADER), BY_SYSTEM_NODE, older)).toEqual({
-    status: 1,
-    lines: [expect.stringMatching(NEEDS_GLIBC)],
-  });
-});
+test.skipIf(older === undefined)(
+  "an old system Node is not used as a fallback (needs an older Node)",
+  () => {
+    expect(runAsNpm(cloneWith(NO_LOADER), BY_SYSTEM_NODE, older)).toEqual({
+      status: 1,
+      lines: [expect.stringMatching(NEEDS_GLIBC)],
+    });
+  },
+);

@@ -1,4 +1,4 @@
-// The command line on a system that resembles macOS (`imitate.ts`).
+// Tests the CLI on a system that resembles macOS (see `imitate.ts`).
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,7 +7,7 @@ import { resultSchema } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { MAIN, runImitated } from "./imitated-run.ts";
 
-/** Runs a command line in a new folder, with a `dd` that lacks `iflag=nocache`, as BSD's does. */
+/** Runs a command line in a new folder, with a `dd` that, like BSD's, rejects `iflag=nocache`. */
 function run(line: string, platform: NodeJS.Platform = "darwin") {
   const [dir, inputs] = [newDir(), newDir()];
   const dd = "#!/bin/sh\necho 'dd: unknown iflag nocache' >&2\necho usage >&2\nexit 1\n";
@@ -31,13 +31,13 @@ const COMMANDS = [
   "ycsb run --engine lsm --dir data --preset workloadc",
 ];
 
-describe("a flag that needs Linux is refused in one line, before anything is loaded", () => {
+describe("a Linux-only flag is rejected in one line, before any data is loaded", () => {
   test.each([
     ...COMMANDS.map((line) => `${line} --memory 1GB`),
     "quorum --target processes --memory 1GB",
     "run memory.yaml --out out",
   ])("%s", (line) => {
-    const err = /^ringbench: --memory needs the control groups of Linux, .*leave --memory out.*\n$/;
+    const err = /^ringbench: --memory requires Linux control groups, .*omit --memory .*\n$/;
     expect(run(line)).toEqual({ exit: 64, out: "", err: expect.stringMatching(err), files: [] });
   });
 
@@ -47,13 +47,12 @@ describe("a flag that needs Linux is refused in one line, before anything is loa
     "run cold.yaml --out out",
   ])("%s", (line) => {
     const err =
-      /^ringbench: ENGINE_UNSUPPORTED: --cold needs Linux .* macOS; leave --cold out.*\n$/;
+      /^ringbench: ENGINE_UNSUPPORTED: --cold requires Linux .* macOS; remove --cold .*\n$/;
     expect(run(line)).toEqual({ exit: 64, out: "", err: expect.stringMatching(err), files: [] });
   });
 
-  test("--cold on Linux with another dd quotes its error", () => {
-    const err =
-      /^ringbench: .* dd failed here \(dd: unknown iflag nocache\); leave --cold out.*\n$/;
+  test("--cold on Linux with a non-GNU dd quotes the error of dd", () => {
+    const err = /^ringbench: .* dd failed here \(dd: unknown iflag nocache\); remove --cold .*\n$/;
     expect(run(`${ENGINES} --cold`, "linux")).toMatchObject({
       exit: 64,
       err: expect.stringMatching(err),
@@ -61,16 +60,16 @@ describe("a flag that needs Linux is refused in one line, before anything is loa
   });
 });
 
-test("the first example of the README is accepted, and nothing recommends --memory", () => {
+test("the README's first example is accepted, and --memory is not suggested", () => {
   const readme = fs.readFileSync("README.md", "utf8");
   const [, example] = /`npm run -s ringbench -- (choose [^`]+)`/.exec(readme)!;
-  // The check of the disk space is the last one before the load, so no measurement is needed.
+  // The disk space check is the last one before the load, so failing it avoids a measurement.
   const { err } = run(`${example} --engines lsm --data 900000GB --value 1MB`);
   expect(err).toContain("would fit");
   expect(err).not.toContain("--memory");
 });
 
-test("engines are measured, and the figures of /proc are left out", () => {
+test("engines are measured, and metrics that come from /proc are omitted", () => {
   const flags = "--benchmarks fillrandom,readrandom --records 500 --operations 500 --json";
   const { exit, out, err } = run(`engines --engines hashlog,lsm,memory ${flags}`);
   expect(exit, err).toBe(0);

@@ -1,4 +1,5 @@
-// Every way into ringbench says on Windows that it is not supported, before it changes anything.
+// On Windows, every entry point of ringbench must report that the platform is not supported, before
+// it changes anything.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -19,13 +20,13 @@ test.each([
   ],
   ["npm ci", [path.resolve("scripts/prepare.js")], 1],
   ["npm test", [path.resolve("vitest.config.ts")], 1],
-])("%s prints one line", (_, args, exit) => {
+])("%s fails with a one-line error", (_, args, exit) => {
   const dir = newDir();
   expect(runImitated("win32", dir, args)).toEqual({ exit, out: "", err: LINE });
   expect(fs.readdirSync(dir)).toEqual([]);
 });
 
-/** Runs statements in which `library` is the given module. Returns their output, or their error. */
+/** Runs statements with the given module imported as `library`. Returns their output or error. */
 function runLibrary(dir: string, module: string, statements: string): string {
   const program = `
     import * as library from ${JSON.stringify(pathToFileURL(module).href)};
@@ -47,19 +48,19 @@ test.each([
     'await new library.RingbenchLevel("data", { engine: "lsm" }).open();',
     "LEVEL_NOT_SUPPORTED",
   ],
-])("%s creates no store: %s", (module, statements, code) => {
+])("%s fails without creating a store: %s", (module, statements, code) => {
   const dir = newDir();
   expect(runLibrary(dir, module, statements)).toBe(`${code}: ${MESSAGE}\n`);
   expect(fs.readdirSync(dir)).toEqual([]);
 });
 
-test("a store from another system is not opened", async () => {
+test("a store created on another system is not opened", async () => {
   const dir = newDir();
   await (await openEngine("lsm", { dir: path.join(dir, "data") })).close();
   expect(runLibrary(dir, "engines/public.ts", OPEN)).toBe(`ENGINE_UNAVAILABLE: ${MESSAGE}\n`);
 });
 
-test("the client of a cluster, which needs no files, can still be imported", () => {
+test("the cluster client, which needs no files, can still be imported", () => {
   const statement = "console.log(typeof library.connectCluster);";
   expect(runLibrary(newDir(), "bench/stores/cluster-public.ts", statement)).toBe("function\n");
 });

@@ -1,5 +1,5 @@
-// What each release wrote opens whole, and programs written for it run. Every folder and file of
-// its archive (record.ts) has a check here.
+// Backward compatibility: data written by each release must open intact, and programs written for
+// it must still run. Every folder and file in a release's archive (see record.ts) has a check here.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -20,10 +20,10 @@ const WRITER = fileURLToPath(new URL("./write-store.ts", import.meta.url));
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-promises-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** Compares each record by `get`, and all of them by a scan. */
+/** Checks every record with `get`, and the set of keys with a scan. */
 async function expectWhole(name: string, dir: string): Promise<void> {
   const engine = await openEngine(name, { dir, errorIfMissing: true }).catch((error) => {
-    // A native package that this machine does not have.
+    // Skip an engine whose native package is not installed.
     if (error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE") return undefined;
     throw error;
   });
@@ -53,15 +53,15 @@ async function expectReport(dir: string): Promise<string> {
   return fs.readFileSync(path.join(out, "report.html"), "utf8");
 }
 
-/** By what it is in the archive; stores are apart. */
+/** The check for each entry of an archive, by path. Stores are checked separately. */
 const CHECKS: Record<string, readonly [what: string, check: (file: string) => Promise<void>]> = {
   "results/first": [
-    "a result makes a report, and can be gated",
+    "a result can be rendered as a report and compared by the gate",
     async (dir) => {
       const page = await expectReport(dir);
       const top = page.slice(page.indexOf('id="verdict"'), page.indexOf("<section"));
       expect(top).toMatch(
-        /^id="verdict"><p class="answer">Figures from 2 runs of each, and no rank/,
+        /^id="verdict"><p class="answer">Results from 2 runs of each store, not ranked/,
       );
       expect(top).toMatch(/<table[\s\S]*fillseq[\s\S]*hashlog[\s\S]*<\/table>/);
       const gate = await cli("gate", "compare", dir, dir, "--json");
@@ -69,7 +69,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/baseline.json": [
-    "a baseline is compared with its result",
+    "a baseline can be compared with its result",
     async (file) => {
       const result = path.join(path.dirname(file), "first");
       const gate = await cli("gate", "compare", file, result, "--json");
@@ -77,7 +77,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/runs.sqlite": [
-    "a history of results goes on",
+    "a result can be added to the history database",
     async (file) => {
       const result = path.join(path.dirname(file), "first");
       const added = await cli("gate", "history", "--db", file, "--add", result);
@@ -85,7 +85,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/choose": [
-    "the report of choose keeps its answer",
+    "the report of `choose` shows the stored answer",
     async (dir) => {
       const { choices } = JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8"));
       const { engines, text } = choices.mix.answer;
@@ -94,23 +94,23 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/choose.yaml": [
-    "a question is asked again",
+    "a saved `choose` file is accepted",
     async (file) => {
-      // More than any disk has, so that the question is understood, and nothing measured.
+      // The data size exceeds any disk, so the file is parsed but nothing is measured.
       const { err } = await cli("choose", file, "--data", "900TB", "--dir", `${file}-data`);
       expect(err).toContain("one engine needs");
     },
   ],
   "results/quorum": [
-    "a result of clusters makes a report",
+    "a result of `quorum` can be rendered as a report",
     async (dir) => void (await expectReport(dir)),
   ],
   "results/faults": [
-    "a result of the fault suite makes its page",
+    "a result of the fault suite can be rendered as a report",
     async (dir) => expect(await cli("report", dir)).toMatchObject({ exit: 0 }),
   ],
   "results/histories": [
-    "histories are judged",
+    "operation histories can be checked",
     async (dir) => {
       const files = fs.readdirSync(dir).map((name) => path.join(dir, name));
       const model = ["--model", "register", "--format", "jsonl"];
@@ -118,11 +118,11 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/experiment": [
-    "an experiment goes on where it was",
+    "an interrupted experiment resumes",
     async (out) => {
       const before = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8");
       const { exit, err } = await cli("run", `${out}.yaml`, "--out", out);
-      expect(err).toContain("4 of them are done already");
+      expect(err).toContain("4 of them are already complete");
       expect(exit).toBe(0);
       const after = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8");
       expect(after.startsWith(before)).toBe(true);
@@ -130,7 +130,7 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   ycsb: [
-    "a cluster in one process has its records",
+    "an in-process cluster finds its records",
     async (dir) => {
       const store = ["--engine", "hashlog", "--nodes", "3", "--dir", dir];
       const asked = ["--preset", "workloadc", "-p", "recordcount=50", "-p", "operationcount=200"];
@@ -138,11 +138,11 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
       expect({ exit, out }).toEqual({ exit: 0, out: expect.stringContaining("Return=OK, 200") });
     },
   ],
-  nodes: ["the folder of a cluster serves its records", expectServed],
+  nodes: ["a cluster started from its folder serves its records", expectServed],
 };
 
 async function expectServed(dir: string): Promise<void> {
-  // At ports that are free here.
+  // Replace the recorded ports with free ones.
   const ports = await findFreePorts(20_000 + (process.pid % 20_000), 3);
   for (const name of ["cluster.json", "n1/node.yaml", "n2/node.yaml", "n3/node.yaml"]) {
     const file = path.join(dir, name);
@@ -163,7 +163,7 @@ async function expectServed(dir: string): Promise<void> {
   }
 }
 
-describe.each(RELEASES)("of $commit", (release) => {
+describe.each(RELEASES)("data written by release $commit", (release) => {
   const home = path.join(root, release.commit);
   beforeAll(() => {
     fs.mkdirSync(home);
@@ -172,7 +172,7 @@ describe.each(RELEASES)("of $commit", (release) => {
 
   const written = writtenBy(release);
   const stores = written.filter((name) => /^stores\/[^/]+$/.test(name));
-  test.each(stores)("%s is whole", async (name) => {
+  test.each(stores)("%s is intact", async (name) => {
     await expectWhole(path.basename(name).replace(/-.*/, ""), path.join(home, name));
   });
 
@@ -180,46 +180,49 @@ describe.each(RELEASES)("of $commit", (release) => {
     ["lsm 2", {}],
     ["lsm 2", { tiered: true, filterBitsByRun: true }],
     ["lsm 3", { filter: "fuse" }],
-  ])("a store of lsm is rewritten as %s while it is read, with %o", async (newest, settings) => {
-    const dir = fs.mkdtempSync(path.join(home, "written-again-"));
-    fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
-    const mark = () => fs.readFileSync(path.join(dir, "ENGINE"), "utf8");
-    const before = mark();
-    const engine = await openEngine("lsm", { dir, settings: { ...settings } });
-    expect(mark()).toBe(before);
-    // Most records stay those that the release wrote.
-    const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
-    for (const [key, value] of live.filter((_, i) => i % 10 === 0)) {
-      await engine.put(Buffer.from(key), Buffer.from(value!));
-    }
-    const compaction = engine.compact();
-    for (const [key, value] of expectedRecords()) {
-      const found = await engine.get(Buffer.from(key));
-      expect(found === undefined ? undefined : Buffer.from(found).toString()).toBe(value);
-    }
-    await compaction;
-    await engine.close();
-    expect(mark()).toContain(newest);
-    await expectWhole("lsm", dir);
-  });
+  ])(
+    "an lsm store stays readable while it is rewritten in format %s with %o",
+    async (newest, settings) => {
+      const dir = fs.mkdtempSync(path.join(home, "written-again-"));
+      fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
+      const mark = () => fs.readFileSync(path.join(dir, "ENGINE"), "utf8");
+      const before = mark();
+      const engine = await openEngine("lsm", { dir, settings: { ...settings } });
+      expect(mark()).toBe(before);
+      // Overwrite only a tenth, so that most records are still those that the release wrote.
+      const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
+      for (const [key, value] of live.filter((_, i) => i % 10 === 0)) {
+        await engine.put(Buffer.from(key), Buffer.from(value!));
+      }
+      const compaction = engine.compact();
+      for (const [key, value] of expectedRecords()) {
+        const found = await engine.get(Buffer.from(key));
+        expect(found === undefined ? undefined : Buffer.from(found).toString()).toBe(value);
+      }
+      await compaction;
+      await engine.close();
+      expect(mark()).toContain(newest);
+      await expectWhole("lsm", dir);
+    },
+  );
 
   const policies = ["leveled", "tiered", "lazy-leveled"].flatMap((compaction) =>
     ["bloom", "fuse"].map((filter) => ({ compaction, filter })),
   );
   test.each(policies)(
-    "a store of lsm is written on until its tables are merged: %o",
+    "an lsm store stays intact while writes compact its old tables away: %o",
     async (own) => {
       const dir = fs.mkdtempSync(path.join(home, "written-on-"));
       fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
       const old = fs.readdirSync(dir).filter((name) => name.endsWith(".sst"));
       expect(old).not.toEqual([]);
       const settings = { ...own, memtableBytes: 65_536 };
-      // Merges then take their turns with the writes.
+      // Inline background work interleaves the compactions with the writes.
       const engine = await openEngine("lsm", { dir, settings, background: "inline" });
       const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
       for (let round = 0; old.some((name) => fs.existsSync(path.join(dir, name))); round++) {
-        expect(round, "an old table is never merged").toBeLessThan(1000);
-        // A part of them, so that the others stay those that the release wrote.
+        expect(round, "an old table was never compacted").toBeLessThan(1000);
+        // Overwrite only a third, so that the rest are still those that the release wrote.
         for (const [key, value] of live.filter((_, i) => i % 3 === 0)) {
           await engine.put(Buffer.from(key), Buffer.from(value!));
         }
@@ -229,7 +232,7 @@ describe.each(RELEASES)("of $commit", (release) => {
     },
   );
 
-  // An experiment file is read with the folder of its runs.
+  // experiment.yaml is checked together with the folder of its runs.
   const others = written.filter((name) => {
     return (
       /^(?:results\/[^/]+|[^/]+)$/.test(name) && !/^stores|^results$|experiment.yaml$/.test(name)
@@ -241,7 +244,7 @@ describe.each(RELEASES)("of $commit", (release) => {
   );
 });
 
-test.each(["hashlog", "lsm", "memory"])("a program that writes to %s runs", async (name) => {
+test.each(["hashlog", "lsm", "memory"])("the program that writes to %s runs", async (name) => {
   const dir = path.join(root, `written-${name}`);
   const program = spawnSync(process.execPath, [WRITER, name, dir], { stdio: "inherit" });
   expect(program.status).toBe(0);

@@ -1,4 +1,5 @@
-// What programs hold on to: the names that the package exports, and the members of its classes.
+// The public API that programs depend on: the names that the package exports, and the members of
+// its classes.
 
 import fs from "node:fs";
 import * as bench from "../../bench/public.ts";
@@ -11,7 +12,7 @@ import * as main from "../../engines/public.ts";
 import * as random from "../../workloads/random.ts";
 import { readFacts } from "../tidy/read-facts.ts";
 
-/** The modules of package.json. */
+/** The modules in the `exports` of package.json. */
 const MODULES: Readonly<Record<string, object>> = {
   ".": main,
   "./bench": bench,
@@ -26,11 +27,11 @@ const MODULES: Readonly<Record<string, object>> = {
 export interface Exports {
   readonly values: readonly string[];
   readonly types: readonly string[];
-  /** Of classes: `Name.method`, and `Name.static.method`. */
+  /** Class members, as `Name.method` and `Name.static.method`. */
   readonly members: readonly string[];
 }
 
-/** By the name of the entry in package.json. */
+/** Returns the exports of each entry point, keyed by its name in package.json. */
 export async function exportSurface(): Promise<Record<string, Exports>> {
   const { exports } = JSON.parse(fs.readFileSync("package.json", "utf8")) as {
     exports: Record<string, string | { default: string }>;
@@ -41,8 +42,9 @@ export async function exportSurface(): Promise<Record<string, Exports>> {
     const source = target.default.replace("./dist/", "").replace(/\.js$/, ".ts");
     const [facts] = readFacts(new Map([[source, fs.readFileSync(source, "utf8")]]));
     const module = MODULES[entry];
-    if (module === undefined) throw new Error(`${entry} of package.json: add it to MODULES`);
-    // What is not there when the module runs is a type.
+    if (module === undefined)
+      throw new Error(`unknown entry point ${entry} in package.json; add it to MODULES`);
+    // An export that does not exist at run time is a type.
     const values = Object.keys(module).sort();
     const names = facts!.exports.map(({ name }) => name).sort();
     const types = names.filter((name) => !values.includes(name));
@@ -51,7 +53,10 @@ export async function exportSurface(): Promise<Record<string, Exports>> {
   return surface;
 }
 
-/** Functions, getters and setters, but for hooks of a base class, which begin with `_`. */
+/**
+ * Lists a class's methods, getters and setters, except for base-class hooks (names that begin with
+ * `_`).
+ */
 function membersOf([name, value]: [string, unknown]): string[] {
   if (typeof value !== "function" || !/^class\b/.test(`${value}`)) return [];
   const own = Object.getOwnPropertyNames(value.prototype).filter((one) => {

@@ -1,5 +1,6 @@
-// Each command that measures has the plan and the rows that plans/ records, and loads as many
-// stores. `choose`, `quorum` and `start` are compared in their own tests.
+// Checks that each measuring command produces the plan and the rows recorded in plans/, and opens
+// and loads the recorded number of stores. `choose`, `quorum` and `start` are checked in their own
+// tests.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -19,7 +20,7 @@ async function compare(name: string, ...words: readonly string[]): Promise<void>
   await expectAsRecorded(name, { exit, document, stores: engine.take() });
 }
 
-/** Planned alone, which costs nothing. */
+/** An experiment that is only planned (--dry-run), so its size costs nothing. */
 const PLANNED = `
 seed: 3
 parts:
@@ -58,7 +59,7 @@ parts:
     workload: { name: write-read, records: 40, operations: 100 }
 `;
 
-test("run: its plan, and its rows", async () => {
+test("`run` produces the recorded plan and rows", async () => {
   const file = path.join(dir, "experiment.yaml");
   fs.writeFileSync(file, PLANNED);
   await compare("run-plan", "run", file, "--dry-run");
@@ -66,14 +67,14 @@ test("run: its plan, and its rows", async () => {
   await compare("run", "run", file, "--out", path.join(dir, "run"));
 });
 
-/** Each record is there when a benchmark reads beside a writer. */
+/** Ordered so that every record exists by the time readwhilewriting runs. */
 const DB_BENCH =
   "fillsync,fillbatch,fillrandom,overwrite,readafterwrites,readrandom,fillseq,readwhilewriting," +
   "readmissing,readseq,readreverse,seekrandom,mixgraph,compact,deleterandom";
 
 const SIZES = ["--records", "40", "--operations", "100", "--dir", dir];
 
-test("engines --suite ycsb, and the same by the file that it saves", async () => {
+test("engines --suite ycsb and the file that it saves produce the recorded rows", async () => {
   const file = path.join(dir, "saved.yaml");
   const words = ["--engines", `${engine.file},null`, "--repeat", "2", "--save", file];
   await compare("engines-ycsb", "engines", "--suite", "ycsb", ...words, ...SIZES);
@@ -83,11 +84,11 @@ test("engines --suite ycsb, and the same by the file that it saves", async () =>
 test.each([
   ["patterns", "--engines", engine.file],
   ["db_bench", "--engines", engine.file, "--benchmarks", DB_BENCH],
-])("engines --suite %s", async (suite, ...more) => {
+])("engines --suite %s produces the recorded rows", async (suite, ...more) => {
   await compare(`engines-${suite}`, "engines", "--suite", suite, ...more, ...SIZES);
 });
 
-test("ycsb load, then run", async () => {
+test("ycsb load and ycsb run produce the recorded rows", async () => {
   const store = ["--engine", engine.file, "--dir", path.join(dir, "ycsb")];
   const sizes = ["-p", "recordcount=40", "-p", "operationcount=100"];
   for (const verb of ["load", "run"]) {

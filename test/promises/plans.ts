@@ -1,5 +1,5 @@
-// What a measuring command plans and which rows it gives, as text with a line for each of them,
-// without what depends on time or the machine. So whoever rebuilds it sees what changed.
+// Snapshots of a measuring command's plan and result rows, one per line, without the fields that
+// depend on timing or on the machine. A change to the command then shows up as a diff.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -7,33 +7,33 @@ import { type InspectOptions, inspect } from "node:util";
 import { expect } from "vitest";
 import { changedEngine } from "../support/changed-engine.ts";
 
-/** Fields of all documents that depend on time or the machine, at any depth. */
+/** Fields that depend on timing or on the machine. They are omitted at any depth. */
 const LEFT_OUT = new Set([
-  // Of the result.
+  // Fields of the result.
   ...["command", "startedAt", "finishedAt", "environment", "answer", "choices", "compression"],
   "sessions",
-  // Of its rows.
+  // Fields of its rows.
   ...["measuredAt", "measuredOn"],
   ...["engineVersion", "elapsedNs", "opsPerSec", "settled", "compactionLeftBytes", "steady"],
   ...["unsteady", "latencyNs", "latencyHistogram", "ms", "intervals", "events", "eventsDropped"],
   ...["samples", "samplingMs", "costs", "stats", "availability", "staleness", "latencyBuckets"],
   ...["latenessNs", "invalid", "invalidReason", "busy", "isBottleneck", "logMapped", "reopenMs"],
   ...["service", "response", "serviceHistogram", "responseHistogram"],
-  // The engine of these tests has the name of a temporary folder in it.
+  // The source of the test engine contains a temp directory, so its hash varies.
   "sha256",
-  // Of the rows of `quorum`.
+  // Fields of the rows of `quorum`.
   ...["readLatencyNs", "writeLatencyNs", "staleForMs", "staleReadFraction", "staleReadInterval"],
   "predictedStaleFraction",
 ]);
 
-/** Of runs that end by the clock. */
+/** Fields that are also omitted for runs with a time limit. */
 const COUNTS = new Set(["operations", "succeeded", "perOperation", "cutShortOf"]);
 
 interface Recorded {
   readonly exit: number;
-  /** The document: its lists `rows` and `runs` have a line for each member. */
+  /** The command's JSON output. Each element of `rows` and `runs` gets its own line. */
   readonly document: Readonly<Record<string, unknown>>;
-  /** Whether runs end by the clock, so that the number of their operations is left out. */
+  /** Whether the runs have a time limit, in which case operation counts are omitted. */
   readonly isTimed?: boolean;
   /** How often stores were opened and loaded (`CountingEngine`). */
   readonly stores?: Readonly<Record<string, number>>;
@@ -54,7 +54,7 @@ export async function expectAsRecorded(name: string, recorded: Recorded): Promis
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(file);
 }
 
-/** The order of fields means nothing. */
+/** Prints an object on one line, with sorted keys because field order is irrelevant. */
 const ON_A_LINE: InspectOptions = {
   sorted: true,
   compact: true,
@@ -64,12 +64,12 @@ const ON_A_LINE: InspectOptions = {
   maxStringLength: null,
 };
 
-/** So many writes with no read in between are a load. */
+/** This many consecutive writes without a read count as a load phase. */
 const LOAD_WRITES = 30;
 
-/** An engine like `memory` that counts, over all processes, how often it is opened and loaded. */
+/** A wrapper of the `memory` engine that counts its opens and loads across all processes. */
 export class CountingEngine {
-  /** Its name for the command line. */
+  /** The path of its module, to pass as the engine name on the command line. */
   readonly file: string;
   readonly #log: string;
 
@@ -85,7 +85,7 @@ export class CountingEngine {
         const engine = await memoryModule.open(options);
         log("opened");
         let writes = 0;
-        const instead = (name, count) => {
+        const intercept = (name, count) => {
           const method = engine[name].bind(engine);
           engine[name] = (...given) => {
             count(...given);
@@ -96,15 +96,15 @@ export class CountingEngine {
           if (writes < ${LOAD_WRITES} && writes + count >= ${LOAD_WRITES}) log("loaded");
           writes += count;
         };
-        instead("put", () => wrote(1));
-        instead("batch", ({ count }) => wrote(count));
-        for (const name of ["get", "getMany", "scan"]) instead(name, () => (writes = 0));
+        intercept("put", () => wrote(1));
+        intercept("batch", ({ count }) => wrote(count));
+        for (const name of ["get", "getMany", "scan"]) intercept(name, () => (writes = 0));
         return engine;
       } }`,
     );
   }
 
-  /** What was counted since the last call. */
+  /** Returns the counts since the last call, and resets them. */
   take(): { readonly opened: number; readonly loaded: number } {
     const lines = fs.readFileSync(this.#log, "utf8").split("\n");
     fs.writeFileSync(this.#log, "");

@@ -1,4 +1,4 @@
-// Starts a command that serves until it is told to end.
+// Starts a long-running ringbench command, such as a server, in a child process.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -7,7 +7,7 @@ import path from "node:path";
 const MAIN = path.resolve("bench/cli/main.ts");
 
 export interface Program {
-  /** What it printed first. */
+  /** The first chunk that the command wrote to stdout. */
   readonly said: string;
   end(): Promise<void>;
 }

@@ -1,6 +1,8 @@
-// Keeps what a release promises: `npm run -s promises:record` writes releases/COMMIT.json, what
-// programs hold on to, and releases/COMMIT.tar.gz, folders and files of every kind that ringbench
-// reads again. Both are made by the code of the checkout.
+// Records what a release promises to keep compatible. `npm run -s promises:record` uses the code of
+// the checkout to write two files:
+//
+// - releases/COMMIT.json: the commands, JSON fields and exports that programs depend on.
+// - releases/COMMIT.tar.gz: a sample of every kind of folder and file that ringbench reads back.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -15,12 +17,12 @@ import { commandSurface, documentSurface } from "./surface.ts";
 
 const WRITER = fileURLToPath(new URL("./write-store.ts", import.meta.url));
 const FIRST_PORT = "7611";
-/** What is for people, and never read again: pages, tables and logs of what was done. */
+/** Files that ringbench never reads back: HTML pages, tables and informational logs. */
 const NEVER_READ = /\.(?:html|csv|hgrm)$|(?:choose|quorum)\/histograms\/|\/(?:log|LOG)$/;
 
 const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-record-"));
 
-/** @param command Words, or a line of words without blanks in them. */
+/** @param command the arguments, as an array or as one string that is split at spaces. */
 function run(command: string | readonly string[], exits: readonly number[] = [0]): string {
   const { exit, out, err } = runProgram(
     room,
@@ -83,7 +85,7 @@ function writeResults(): void {
   keepLines(file("histories/history-7.jsonl"), 400);
   fs.writeFileSync(file("experiment.yaml"), EXPERIMENT);
   run("run results/experiment.yaml --out results/experiment");
-  // As if it had been interrupted after 4 of its 6 runs: each is a line, behind a first one.
+  // Simulate an interruption after 4 of the 6 runs: keep the journal's header and four lines.
   const journal = fs.readFileSync(file("experiment/runs.jsonl"));
   fs.rmSync(file("experiment"), { recursive: true });
   fs.mkdirSync(file("experiment"));

@@ -1,4 +1,5 @@
-// What the folders of earlier releases hold: by key the value, or undefined for a deleted key.
+// The contents of the stores that earlier releases wrote: the value of each key, or undefined for a
+// deleted key.
 
 export function expectedRecords(): Map<string, string | undefined> {
   const records = new Map<string, string | undefined>();

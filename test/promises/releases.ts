@@ -1,4 +1,4 @@
-// The releases whose promises are kept, by commit: each that record.ts has written.
+// The releases that must stay compatible: one for each commit that record.ts has recorded.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -24,7 +24,7 @@ export const RELEASES: readonly Release[] = fs
 
 const archiveOf = ({ commit }: Release): string => path.join(HOME, `${commit}.tar.gz`);
 
-/** Folders of what the release has written, as `results/first`. */
+/** Lists the paths in a release's archive, such as `results/first`. */
 export function writtenBy(release: Release): string[] {
   const names = execFileSync("tar", ["-tzf", archiveOf(release)], { encoding: "utf8" });
   return names.split("\n").map((name) => name.replace(/\/$/, ""));

@@ -1,5 +1,6 @@
-// Sites that earlier releases wrote still build completely. Each archive in sites/ has the files
-// that Git keeps of one: claims, a choice and a repeat whose verdicts today's rules would change.
+// Checks that results sites written by earlier releases still build. Each archive in sites/ holds
+// the Git-tracked files of one site, including claims, a choice and a repeated run whose verdicts
+// would differ under the current rules.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -18,7 +19,7 @@ function unpackSite(archive: string): TestSite {
   return new TestSite(dir);
 }
 
-test.each(fs.readdirSync(HOME))("the site of %s is sound, and builds", async (archive) => {
+test.each(fs.readdirSync(HOME))("the site in %s passes --check and builds", async (archive) => {
   const site = unpackSite(archive);
   const kept = site.files();
   const addresses = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
@@ -39,7 +40,7 @@ test.each(fs.readdirSync(HOME))("the site of %s is sound, and builds", async (ar
   }
 });
 
-test.each(fs.readdirSync(HOME))("the site of %s accepts a new result", async (archive) => {
+test.each(fs.readdirSync(HOME))("the site in %s accepts a new result", async (archive) => {
   const site = unpackSite(archive);
   const kept = site.files();
   const earlier = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
@@ -53,9 +54,9 @@ test.each(fs.readdirSync(HOME))("the site of %s accepts a new result", async (ar
   }
 });
 
-test("a claim that only an earlier method let hold does not make its repeat disagree", async () => {
+test("a claim that held only under an older method does not fail the repeated run", async () => {
   const file = path.join(unpackSite("6619346.tar.gz").dir, "data", "2026-12-26-66a21b8eab.json");
   const { exit, out } = await cli("run", file, "--out", path.join(newDir(), "again"));
-  expect(out).toMatch(/^lostWrites > 0 \(failed before, too\) +fails/m);
+  expect(out).toMatch(/^lostWrites > 0 \(also failed before\) +fails/m);
   expect(exit).toBe(0);
 });

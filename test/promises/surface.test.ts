@@ -1,4 +1,5 @@
-// Every command, flag, field and export of each release is there. What was added since may be more.
+// Checks that every command, flag, JSON field and export of each release still exists. Additions
+// are allowed.
 
 import { describe, expect, test } from "vitest";
 import { exportSurface } from "./exports.ts";
@@ -9,8 +10,8 @@ const commands = await commandSurface();
 const exported = await exportSurface();
 const documents = await documentSurface();
 
-describe.each(RELEASES)("of $commit", (release) => {
-  test("commands take every argument and flag", () => {
+describe.each(RELEASES)("the interface of release $commit", (release) => {
+  test("commands still accept every argument and flag", () => {
     const gone = Object.entries(release.commands).flatMap(([command, flags]) => {
       const known = commands[command];
       if (known === undefined) return [command];
@@ -19,7 +20,7 @@ describe.each(RELEASES)("of $commit", (release) => {
     expect(gone).toEqual([]);
   });
 
-  test("documents have every field, of the types that it had", () => {
+  test("JSON documents still have every field, with the same types", () => {
     const changed = Object.entries(release.documents).flatMap(([document, fields]) =>
       Object.entries(fields).flatMap(([field, types]) => {
         const now = documents[document]?.[field];
@@ -30,7 +31,7 @@ describe.each(RELEASES)("of $commit", (release) => {
     expect(changed).toEqual([]);
   });
 
-  test("the package exports every name, and classes have every member", () => {
+  test("the package still exports every name, and classes keep every member", () => {
     const gone = Object.entries(release.exports).flatMap(([entry, names]) =>
       (["values", "types", "members"] as const).flatMap((kind) => {
         const lost = names[kind].filter((name) => !exported[entry]?.[kind].includes(name));

@@ -1,4 +1,5 @@
-// What scripts hold on to: commands with their flags, and the fields of documents with their types.
+// The interface that scripts depend on: the commands with their flags, and the fields of JSON
+// documents with their types.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -10,7 +11,7 @@ import { checkOutput } from "../bench/cli/check-output.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { startProgram } from "./program.ts";
 
-/** By name: its arguments and flags, with a value `--out <value>`. */
+/** Returns the arguments and flags of each command. A flag with a value is `--out <value>`. */
 export async function commandSurface(): Promise<Record<string, string[]>> {
   const surface: Record<string, string[]> = {};
   const enter = (command: Command, before: string): void => {
@@ -32,14 +33,14 @@ export async function commandSurface(): Promise<Record<string, string[]>> {
   return surface;
 }
 
-/** The word for a value is for people; whether there must or may be one is not. */
+/** Formats a flag. The placeholder's name may change, but not whether a value is required. */
 function flagOf({ long, short, required, optional }: Option): string {
   return `${long ?? short}${required ? " <value>" : ""}${optional ? " [value]" : ""}`;
 }
 
 type Fields = Record<string, string[]>;
 
-/** By document: its fields as paths, `rows[].p50`, with their types. */
+/** Returns the fields of each document, as paths such as `rows[].p50`, with their types. */
 export async function documentSurface(): Promise<Record<string, Fields>> {
   const surface: Record<string, Fields> = {};
   const commands = Object.entries(await commandSurface());
@@ -75,7 +76,7 @@ async function printed(...words: string[]): Promise<string> {
   return out;
 }
 
-/** Of commands that serve, or ask who serves. */
+/** Records the documents of the commands that start a server or query a cluster. */
 async function readClusterDocuments(
   room: string,
   enter: (name: string, text: string) => void,
@@ -143,14 +144,14 @@ interface Schema {
   readonly allOf?: readonly Schema[];
 }
 
-/** Definitions that are being read. */
+/** The definitions that are currently being visited. */
 const entered = new Set<Schema>();
 
 function readSchema(schema: Schema, at: string, fields: Fields, root: Schema): void {
   const { $ref, type = [], properties = {}, additionalProperties, items } = schema;
   if ($ref !== undefined) {
     const target = root.$defs![$ref.replace("#/$defs/", "")]!;
-    // What holds itself, as any JSON does, is told once.
+    // A recursive definition, such as that of a JSON value, is expanded only once.
     if (!entered.has(target)) {
       entered.add(target);
       readSchema(target, at, fields, root);

@@ -1,6 +1,6 @@
-// A program as users write them, with the package of a release: `write-store.ts ENGINE DIR` fills a
-// folder, and with `killed` behind it does not get to close it. Stores of releases were written by
-// it, and it has to work with every later release as well.
+// A typical user program. `write-store.ts ENGINE DIR [killed]` fills a store and, with `killed`,
+// kills itself before closing it. This program wrote the stores in the release archives, and it
+// must keep working with every later release.
 
 import { loadEngine, openEngine, WriteBatch } from "../../engines/public.ts";
 import { expectedRecords } from "./records.ts";
@@ -9,14 +9,14 @@ const [name = "", dir = "", end] = process.argv.slice(2);
 const encoder = new TextEncoder();
 
 const engine = await openEngine(name, { dir, durability: "os", cacheBytes: 8 * 1024 * 1024 });
-// Every other value is final. Under the other keys is something else first, so that there are old
-// versions to leave behind.
+// Every second key gets its final value now. The other keys get an old value first, so that the
+// store contains obsolete versions.
 const records = [...expectedRecords()];
 for (const [i, [key, value]] of records.entries()) {
   const first = i % 2 === 0 && value !== undefined ? value : "an old value";
   await engine.put(encoder.encode(key), encoder.encode(first));
 }
-// Tables and merged files, where the engine has them, before a log of what comes later.
+// Create tables or merged files, if the engine has them. The later writes stay in the log.
 if ((await loadEngine(name)).supports.compact) await engine.compact();
 await engine.flush();
 const batch = new WriteBatch();

@@ -30,11 +30,16 @@ test.each([
   ["passed", formatReport({ numPassedTests: 30 }), "35 passed, 0 failed, 4 skipped", 0],
   ["has a failed test", FAILED_TEST, "10 passed, 1 failed, 4 skipped", 1],
   ["could not load two files", UNLOADED_FILES, "10 passed, 2 failed, 4 skipped", 1],
-  ["failed otherwise", formatReport({ success: false }), "10 passed, 1 failed, 4 skipped", 1],
+  [
+    "failed for another reason",
+    formatReport({ success: false }),
+    "10 passed, 1 failed, 4 skipped",
+    1,
+  ],
   ["ran no test", formatReport({ numPassedTests: 0 }), "5 passed, 1 failed, 4 skipped", 1],
-  ["wrote half a report", '{"success":', "5 passed, 1 failed, 2 skipped", 1],
+  ["wrote a truncated report", '{"success":', "5 passed, 1 failed, 2 skipped", 1],
   ["wrote no report", undefined, "5 passed, 1 failed, 2 skipped", 1],
-])("the sum of two tiers, of which the second %s", (_, report, line, status) => {
+])("sums two test tiers if the second %s", (_, report, line, status) => {
   const dir = newDir();
   const quick = path.join(dir, "quick.json");
   const slow = path.join(dir, "slow.json");

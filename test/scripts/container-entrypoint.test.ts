@@ -1,5 +1,5 @@
-// The entry point of the image, outside of a container. Only root can give files away, so `stat`
-// and `chown` are replaced: one reports the owner of the folder, the other logs its arguments.
+// Tests the image's entrypoint outside a container. Only root can change a file's owner, so `stat`
+// and `chown` are stubbed: `stat` reports the folder's owner, and `chown` logs its arguments.
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -29,9 +29,9 @@ function prepareFolder(owner: string, chownExitCode = 0) {
   return { options: { cwd, env, encoding: "utf8" } as const, readChown };
 }
 
-// The script is for the image's GNU find.
+// The script requires GNU find, which the image has.
 if (process.platform === "linux") {
-  test("new files go to the owner of the folder, and input and exit code are passed on", () => {
+  test("new files get the folder's owner, and stdin and the exit code are passed on", () => {
     const { options, readChown } = prepareFolder(OWNER);
     const older = path.join(options.cwd, "older");
     fs.writeFileSync(older, "");
@@ -42,7 +42,7 @@ if (process.platform === "linux") {
     expect(readChown()).toEqual(["-h", OWNER, "./results", "./results/a b"]);
   });
 
-  test("old files keep their owner whatever their times and names, and so do hard links", () => {
+  test("existing files and hard links keep their owner, even if modified or renamed", () => {
     const { options, readChown } = prepareFolder(OWNER);
     fs.mkdirSync(path.join(options.cwd, "folder"));
     for (const name of ["future", "appended", "renamed", "../outside"]) {
@@ -61,7 +61,7 @@ if (process.platform === "linux") {
     expect(readChown()).toEqual([]);
   });
 
-  test.each(["0:0", `${process.getuid!()}:7`])("a folder of %s is left as it is", (owner) => {
+  test.each(["0:0", `${process.getuid!()}:7`])("a folder owned by %s is not changed", (owner) => {
     const { options, readChown } = prepareFolder(owner);
     expect(spawnSync(SCRIPT, ["touch", "new"], options).status).toBe(0);
     expect([fs.readdirSync(options.cwd), readChown()]).toEqual([["new"], []]);
@@ -69,12 +69,12 @@ if (process.platform === "linux") {
 
   test("a failure of chown is reported, and does not change the exit code", () => {
     const { options } = prepareFolder(OWNER, 1);
-    const stderr = expect.stringContaining(`could not be given to ${OWNER}`);
+    const stderr = expect.stringContaining(`cannot change the owner of some new files to ${OWNER}`);
     expect(spawnSync(SCRIPT, ["touch", "new"], options)).toMatchObject({ status: 0, stderr });
   });
 
   test.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)(
-    "%s reaches the command, whose partial result goes to the owner",
+    "%s is forwarded to the command, and its partial output gets the folder's owner",
     async (signal) => {
       const { options, readChown } = prepareFolder(OWNER);
       const program = `

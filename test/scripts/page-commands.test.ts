@@ -11,13 +11,13 @@ Text with npm run -s ringbench -- engines in it.
     npm run -s ringbench -- ycsb load --dir data
 `;
 
-test("measuring commands are found with their headings, and fitted to the machine", () => {
+test("benchmark commands are found with their headings, and adapted to the machine", () => {
   const [first, second, ...others] = findPageCommands(PAGE);
   expect([first!.heading, second!.heading, others]).toEqual(["One", "Two", []]);
   const bare = { rivals: undefined, hasDbBench: false, dataDir: "d" };
   expect(adaptToMachine(first!.args, bare)).toEqual({
-    words: ["engines"],
-    lacking: ["the rivals", "db_bench"],
+    args: ["engines"],
+    missing: ["the rival programs", "db_bench"],
   });
   expect(adaptToMachine(first!.args, { ...bare, rivals: "r", hasDbBench: true }).args).toEqual([
     ...["engines", "--rival", "r/rival --engine=redb"],
@@ -26,7 +26,7 @@ test("measuring commands are found with their headings, and fitted to the machin
   expect(adaptToMachine(second!.args, bare).args).toEqual(["ycsb", "load", "--dir", "d"]);
 });
 
-test("every command of the page of results that can be published is found", () => {
+test("every publishable command in docs/results.md is found", () => {
   const page = fs.readFileSync("docs/results.md", "utf8");
   const lines = page.match(/^ {4}npm run -s ringbench -- (?:engines|choose|quorum|ycsb) /gm)!;
   expect(findPageCommands(page)).toHaveLength(lines.length);

@@ -1,4 +1,4 @@
-// One write should be readable in few files. This holds how many there are; fewer are welcome.
+// A reader should be able to follow a put through few files. This test caps their number.
 
 import { spawnSync } from "node:child_process";
 import path from "node:path";

@@ -1,5 +1,5 @@
-// What npm runs before it packs, links or installs the package, in a folder without packages, with
-// the variables that npm sets.
+// Tests the script that npm runs before it packs, links or installs the package. It runs in a
+// folder without node_modules, with the environment variables that npm sets.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -27,11 +27,11 @@ function prepare(command: string, project: string, isGlobal: boolean) {
   };
   const script = path.join("scripts", "prepare.js");
   const ended = spawnSync(process.execPath, [script], { cwd: checkout, env, encoding: "utf8" });
-  return { status: ended.status, said: ended.stdout + ended.stderr };
+  return { status: ended.status, output: ended.stdout + ended.stderr };
 }
 
 test.each(["ci", "install"])("npm %s in the checkout builds nothing", (command) => {
-  expect(prepare(command, checkout, false)).toEqual({ status: 0, said: "" });
+  expect(prepare(command, checkout, false)).toEqual({ status: 0, output: "" });
 });
 
 test.each([
@@ -39,13 +39,13 @@ test.each([
   ["npm install in another project", "install", "other", false],
   ["npm ci in another project", "ci", "other", false],
   ["npm install --global", "install", "", true],
-])("%s never gets a package without its code", (_, command, project, isGlobal) => {
-  const { status, said } = prepare(command, path.join(checkout, project), isGlobal);
+])("%s fails instead of producing a package without its build", (_, command, project, isGlobal) => {
+  const { status, output } = prepare(command, path.join(checkout, project), isGlobal);
   expect(status).toBe(1);
-  expect(said).toMatch(/^ringbench: .* without its development packages: run `npm ci` .*\n$/);
+  expect(output).toMatch(/^ringbench: .* without its development dependencies; run `npm ci` .*\n$/);
 });
 
-test("npm pack itself stops there", () => {
+test("the real npm pack fails with the message and no stack trace", () => {
   const env = { ...process.env, npm_config_loglevel: "error" };
   const { status, stdout, stderr } = spawnSync("npm", ["pack"], {
     cwd: checkout,
@@ -53,7 +53,7 @@ test("npm pack itself stops there", () => {
     encoding: "utf8",
   });
   expect(status).toBe(1);
-  expect(stdout + stderr).toContain("without its development packages");
+  expect(stdout + stderr).toContain("without its development dependencies");
   expect(stdout + stderr).not.toMatch(/^\s+at /m);
   expect(fs.readdirSync(checkout)).toEqual(["package.json", "scripts"]);
 });

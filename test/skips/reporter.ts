@@ -1,5 +1,5 @@
-// Prints why tests were skipped, and fails the run when one was skipped without need. A run of
-// tests chosen by name (`-t`) skips all others, and is not judged.
+// Prints why tests were skipped, and fails the run if a test was skipped unnecessarily. A run that
+// selects tests by name (`-t`) skips all others, so it is not checked.
 
 import type { Reporter, TestModule, TestRunEndReason, Vitest } from "vitest/node";
 import { judgeSkips, skipReasons } from "./skips.ts";
@@ -15,7 +15,7 @@ export class SkipReporter implements Reporter {
     if (reason === "interrupted" || this.#vitest?.config.testNamePattern) return;
     const names: string[] = [];
     for (const module of modules) {
-      // A failed hook skips the tests after it: that failure is reported already.
+      // A failed hook skips the tests after it, and that failure has already been reported.
       if (!module.ok()) continue;
       for (const test of module.children.allTests("skipped")) {
         names.push(`${module.relativeModuleId} > ${test.fullName}`);

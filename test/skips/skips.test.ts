@@ -5,34 +5,39 @@ import { checkSkipNames, judgeSkips, skipReasons } from "./skips.ts";
 const bare = skipReasons({});
 const full = skipReasons({ RINGBENCH_VECTORS: "data", RINGBENCH_NIGHTLY: "1" });
 
-test("a skip for want of something that is absent is counted", () => {
+test("a skip is counted if its prerequisite is missing", () => {
   const names = ["a (RINGBENCH_VECTORS)", "b (RINGBENCH_VECTORS)", "c in nightly runs"];
   expect(judgeSkips(names, bare)).toEqual({
-    lines: ["2 skipped for want of: outside data", "1 skipped for want of: nightly"],
+    lines: [
+      "2 skipped, missing prerequisite: external test data",
+      "1 skipped, missing prerequisite: nightly",
+    ],
     problems: [],
   });
 });
 
-test("a skip is a problem when what it wants is here", () => {
+test("a skip is a problem if its prerequisite is available", () => {
   const { problems } = judgeSkips(["a (RINGBENCH_VECTORS)"], full);
-  expect(problems).toEqual(["skipped although outside data is here: a (RINGBENCH_VECTORS)"]);
+  expect(problems).toEqual([
+    "skipped although external test data is available: a (RINGBENCH_VECTORS)",
+  ]);
 });
 
 test("a skip without a reason is a problem", () => {
   expect(judgeSkips(["a"], bare).problems).toEqual(["skipped without a reason in its name: a"]);
 });
 
-test("with two reasons, one that holds is enough", () => {
+test("a skip with two prerequisites is allowed if either one is missing", () => {
   const reasons = skipReasons({ RINGBENCH_VECTORS: "data" });
   expect(judgeSkips(["nightly, over RINGBENCH_VECTORS"], reasons).problems).toEqual([]);
 });
 
-test("Chromium is looked for on the PATH", () => {
-  const chromium = bare.find(({ what }) => what === "Chromium");
+test("Chromium is missing if the PATH is empty", () => {
+  const chromium = bare.find(({ prerequisite }) => prerequisite === "Chromium");
   expect(chromium?.present).toBe(false);
 });
 
-describe("names of tests that may be skipped, without running them", () => {
+describe("the static check of the names of skippable tests", () => {
   const check = (text: string) => places(checkSkipNames(planted({ "test/a.test.ts": text })));
   const silent = [
     'test.skipIf(x)("a", f);',
@@ -52,15 +57,15 @@ describe("names of tests that may be skipped, without running them", () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the template is part of the text.
     "test.skipIf(x)(`a${needed}`, f);",
   ];
-  test.each(silent)("found: %s", (text) => {
+  test.each(silent)("reports a name without a reason: %s", (text) => {
     expect(check(text)).toEqual(["test/a.test.ts:1"]);
   });
 
-  test.each(silent)("fine within a describe that says nightly: %s", (text) => {
+  test.each(silent)("accepts a reason in the enclosing describe: %s", (text) => {
     expect(check(`describe("nightly", () => { ${text} });`)).toEqual([]);
   });
 
-  test("fine when the name says it itself, and when nothing can be skipped", () => {
+  test("accepts a reason in the test's own name, and tests that cannot be skipped", () => {
     expect(check('test.skipIf(x)("a (needs taskset)", f);')).toEqual([]);
     expect(check('const when = test.runIf(x); when("a, counted by strace", f);')).toEqual([]);
     expect(check('test("a", f); test.each([1])("b", { timeout: 9 }, f); row.skip;')).toEqual([]);

@@ -1,5 +1,6 @@
-// Why a test may be skipped. A skip says its reason in its name, or in that of a `describe` around
-// it; a skip without one of these reasons, or without need, fails the run.
+// The permitted reasons for skipping a test. The name of a skipped test, or of an enclosing
+// `describe`, must state its prerequisite. The run fails if it states none of these, or if the
+// prerequisite is available.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, globSync } from "node:fs";
@@ -12,10 +13,11 @@ import type { FileFacts } from "../tidy/facts.ts";
 import type { Problem } from "../tidy/problem.ts";
 
 export interface SkipReason {
-  readonly what: string;
-  /** How the name of a test says that this is its reason. */
+  /** The name of the prerequisite in messages. */
+  readonly prerequisite: string;
+  /** The pattern by which a test's name states this prerequisite. */
   readonly mark: RegExp;
-  /** Whether what the test needs is there, so that it must not be skipped. */
+  /** Whether the prerequisite is available, in which case the test must not be skipped. */
   readonly present: boolean;
 }
 
@@ -24,37 +26,37 @@ type Environment = Readonly<Record<string, string | undefined>>;
 /** Names under which Debian and others install Chromium. */
 const BROWSERS = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 
-/** As the tests of the report look for it: CHROMIUM_PATH, then the PATH. */
+/** Searches the same locations as the report tests: CHROMIUM_PATH and the PATH. */
 function hasBrowser(env: Environment): boolean {
   return hasProgram(env, BROWSERS) || (!!env.CHROMIUM_PATH && existsSync(env.CHROMIUM_PATH));
 }
 
-/** One of the names is a file in a folder of the PATH. */
+/** Returns whether any of the named programs is on the PATH. */
 export function hasProgram(env: Environment, names: readonly string[]): boolean {
   const folders = (env.PATH ?? "").split(delimiter);
   return folders.some((folder) => names.some((name) => existsSync(join(folder, name))));
 }
 
-/** npm leaves it out on platforms for which it has no binary. */
+/** npm omits this package on platforms for which it has no binary. */
 export const ROCKSDB_PACKAGE = join(import.meta.dirname, "../../node_modules/@nxtedition/rocksdb");
 
-/** Whether processes are described in /proc, as on Linux and not on macOS. */
+/** Returns whether /proc exists, as it does on Linux but not on macOS. */
 export function hasProc(): boolean {
   return existsSync("/proc/self/status");
 }
 
-/** Whether `dd` can drop files from the page cache, which that of macOS or BusyBox cannot. */
+/** Returns whether `dd` can evict files from the page cache. On macOS and BusyBox it cannot. */
 export function hasGnuDd(): boolean {
   const args = ["if=/dev/null", "iflag=nocache", "count=0"];
   return process.platform !== "darwin" && spawnSync("dd", args).status === 0;
 }
 
-/** Debian keeps the programs of PostgreSQL in a folder for each version, and not on the PATH. */
+/** Finds PostgreSQL's programs, which Debian installs in a per-version folder outside the PATH. */
 export function postgresFolder(): string | undefined {
   return globSync("/usr/lib/postgresql/*/bin").find((folder) => existsSync(join(folder, "initdb")));
 }
 
-/** The first Node on the PATH that is too old for us, as the one of many a machine is. */
+/** Finds the first Node on the PATH that is too old for ringbench, as system Nodes often are. */
 export function olderNode(env: Environment): string | undefined {
   const programs = (env.PATH ?? "").split(delimiter).map((folder) => join(folder, "node"));
   return programs.filter(existsSync).find((program) => {
@@ -63,7 +65,7 @@ export function olderNode(env: Environment): string | undefined {
   });
 }
 
-/** Commands of the rivals in the folder that `npm run rivals:build` wrote. */
+/** Lists the commands of the rival programs (other stores) that `npm run rivals:build` built. */
 export function builtRivals(env: Environment): string[] {
   const dir = env.RINGBENCH_RIVALS;
   if (!dir) return [];
@@ -72,7 +74,10 @@ export function builtRivals(env: Environment): string[] {
   return [...commands, join(dir, "pebble")];
 }
 
-/** Other temporary folders are often in memory, where no file leaves the page cache. */
+/**
+ * Finds a temp directory on a real disk. The default one is often a tmpfs, whose files cannot be
+ * evicted from the page cache.
+ */
 export function diskFolder(env: Environment): string | undefined {
   const dir = "/var/tmp";
   if (!existsSync(dir) || !hasProgram(env, ["fincore"])) return undefined;
@@ -86,62 +91,93 @@ export function diskFolder(env: Environment): string | undefined {
 
 export function skipReasons(env: Environment): SkipReason[] {
   return [
-    { what: "outside data", mark: /RINGBENCH_VECTORS/, present: !!env.RINGBENCH_VECTORS },
-    { what: "Chromium", mark: /chromium/i, present: hasBrowser(env) },
     {
-      what: "network namespaces",
+      prerequisite: "external test data",
+      mark: /RINGBENCH_VECTORS/,
+      present: !!env.RINGBENCH_VECTORS,
+    },
+    { prerequisite: "Chromium", mark: /chromium/i, present: hasBrowser(env) },
+    {
+      prerequisite: "network namespaces",
       mark: /network namespaces/i,
       present: findNamespaceProblem() === undefined,
     },
-    { what: "strace", mark: /strace/i, present: hasProgram(env, ["strace"]) },
-    { what: "ps", mark: /needs ps\b/i, present: hasProgram(env, ["ps"]) },
-    { what: "a C compiler", mark: /needs cc\b/, present: hasProgram(env, ["cc"]) },
-    { what: "db_bench", mark: /needs db_bench/i, present: hasProgram(env, ["db_bench"]) },
-    { what: "rivals", mark: /needs RINGBENCH_RIVALS/, present: builtRivals(env).length > 0 },
-    { what: "Redis", mark: /needs redis-server/, present: hasProgram(env, ["redis-server"]) },
-    { what: "etcd", mark: /needs etcd/, present: hasProgram(env, ["etcd"]) },
-    { what: "Cassandra", mark: /RINGBENCH_CASSANDRA/, present: !!env.RINGBENCH_CASSANDRA },
-    { what: "programs of Cassandra", mark: /CASSANDRA_HOME/, present: !!env.CASSANDRA_HOME },
-    { what: "PostgreSQL", mark: /needs PostgreSQL/, present: postgresFolder() !== undefined },
-    { what: "root", mark: /needs root\b/, present: process.getuid?.() === 0 },
-    { what: "/proc", mark: /needs \/proc/, present: hasProc() },
-    { what: "GNU dd", mark: /needs GNU dd/, present: hasGnuDd() },
-    { what: "rocksdb", mark: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
-    { what: "a disk", mark: /needs a disk/, present: diskFolder(env) !== undefined },
-    { what: "control groups", mark: /needs control groups/i, present: canLimitMemory() },
-    { what: "taskset", mark: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
-    { what: "an older Node", mark: /needs an older Node/, present: olderNode(env) !== undefined },
-    { what: "installing", mark: /RINGBENCH_INSTALL/, present: env.RINGBENCH_INSTALL === "1" },
-    { what: "nightly", mark: /nightly/i, present: env.RINGBENCH_NIGHTLY === "1" },
+    { prerequisite: "strace", mark: /strace/i, present: hasProgram(env, ["strace"]) },
+    { prerequisite: "ps", mark: /needs ps\b/i, present: hasProgram(env, ["ps"]) },
+    { prerequisite: "a C compiler", mark: /needs cc\b/, present: hasProgram(env, ["cc"]) },
+    { prerequisite: "db_bench", mark: /needs db_bench/i, present: hasProgram(env, ["db_bench"]) },
+    {
+      prerequisite: "rivals",
+      mark: /needs RINGBENCH_RIVALS/,
+      present: builtRivals(env).length > 0,
+    },
+    {
+      prerequisite: "Redis",
+      mark: /needs redis-server/,
+      present: hasProgram(env, ["redis-server"]),
+    },
+    { prerequisite: "etcd", mark: /needs etcd/, present: hasProgram(env, ["etcd"]) },
+    { prerequisite: "Cassandra", mark: /RINGBENCH_CASSANDRA/, present: !!env.RINGBENCH_CASSANDRA },
+    {
+      prerequisite: "a Cassandra installation",
+      mark: /CASSANDRA_HOME/,
+      present: !!env.CASSANDRA_HOME,
+    },
+    {
+      prerequisite: "PostgreSQL",
+      mark: /needs PostgreSQL/,
+      present: postgresFolder() !== undefined,
+    },
+    { prerequisite: "root", mark: /needs root\b/, present: process.getuid?.() === 0 },
+    { prerequisite: "/proc", mark: /needs \/proc/, present: hasProc() },
+    { prerequisite: "GNU dd", mark: /needs GNU dd/, present: hasGnuDd() },
+    { prerequisite: "rocksdb", mark: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
+    { prerequisite: "a disk", mark: /needs a disk/, present: diskFolder(env) !== undefined },
+    { prerequisite: "control groups", mark: /needs control groups/i, present: canLimitMemory() },
+    { prerequisite: "taskset", mark: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
+    {
+      prerequisite: "an older Node",
+      mark: /needs an older Node/,
+      present: olderNode(env) !== undefined,
+    },
+    {
+      prerequisite: "package installation",
+      mark: /RINGBENCH_INSTALL/,
+      present: env.RINGBENCH_INSTALL === "1",
+    },
+    { prerequisite: "nightly", mark: /nightly/i, present: env.RINGBENCH_NIGHTLY === "1" },
   ];
 }
 
 export interface SkipVerdict {
-  /** One line for each reason that was met. */
+  /** One summary line for each missing prerequisite that caused a skip. */
   readonly lines: readonly string[];
-  /** One line for each skip that must not be. */
+  /** One line for each skip that is not allowed. */
   readonly problems: readonly string[];
 }
 
-/** Judges the full names of the skipped tests. A skip with two reasons needs one to hold. */
+/** Checks the full names of the skipped tests. One missing prerequisite justifies a skip. */
 export function judgeSkips(names: readonly string[], reasons: readonly SkipReason[]): SkipVerdict {
   const counts = new Map<string, number>();
   const problems: string[] = [];
   for (const name of names) {
     const claimed = reasons.filter(({ mark }) => mark.test(name));
     const reason = claimed.find(({ present }) => !present);
-    if (reason !== undefined) counts.set(reason.what, (counts.get(reason.what) ?? 0) + 1);
+    if (reason !== undefined)
+      counts.set(reason.prerequisite, (counts.get(reason.prerequisite) ?? 0) + 1);
     else if (claimed[0] !== undefined) {
-      problems.push(`skipped although ${claimed[0].what} is here: ${name}`);
+      problems.push(`skipped although ${claimed[0].prerequisite} is available: ${name}`);
     } else problems.push(`skipped without a reason in its name: ${name}`);
   }
-  const lines = [...counts].map(([what, count]) => `${count} skipped for want of: ${what}`);
+  const lines = [...counts].map(
+    ([prerequisite, count]) => `${count} skipped, missing prerequisite: ${prerequisite}`,
+  );
   return { lines, problems };
 }
 
 /**
- * Tests that may be skipped and do not say why, be they skipped here or not: CI has what a clone
- * lacks, so that a run alone would not tell.
+ * Finds tests that can be skipped but do not state why. This check is static because CI has
+ * prerequisites that a fresh clone is missing, so a CI run would never skip those tests.
  */
 export function checkSkipNames(facts: readonly FileFacts[]): Problem[] {
   const reasons = skipReasons({});
@@ -150,7 +186,9 @@ export function checkSkipNames(facts: readonly FileFacts[]): Problem[] {
     skips
       .filter(({ names }) => !reasons.some(({ mark }) => mark.test(names)))
       .map(({ line, names }) => {
-        const message = `"${names}" may be skipped: say for want of what (test/skips/skips.ts)`;
+        const message =
+          `"${names}" can be skipped; add its prerequisite to the name (see ` +
+          "test/skips/skips.ts)";
         return { path, line, message };
       }),
   );

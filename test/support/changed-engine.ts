@@ -1,11 +1,11 @@
-// Engines of users that differ in one thing from one of ours.
+// Writes user engine modules that differ from the built-in `memory` engine in one respect.
 
 import fs from "node:fs";
 import path from "node:path";
 
 /**
- * Writes the module of an engine like `memory`, and returns its path.
- * @param changes source text of an object with what differs; it may use `memoryModule`.
+ * Writes the module of a variant of the `memory` engine, and returns its path.
+ * @param changes source code of an object with the overrides; it may use `memoryModule`.
  */
 export function changedEngine(dir: string, name: string, changes: string): string {
   const file = path.join(dir, `${name}.mjs`);
@@ -18,7 +18,7 @@ export function changedEngine(dir: string, name: string, changes: string): strin
   return file;
 }
 
-/** Writes the module of an engine that one thread at a time can use. */
+/** Writes the module of an engine that cannot be shared between threads. */
 export function engineForOneThread(dir: string): string {
   const changes = "{ supports: { ...memoryModule.supports, threads: undefined } }";
   return changedEngine(dir, "mine", changes);

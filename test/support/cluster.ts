@@ -1,5 +1,5 @@
-// Clusters whose nodes are processes, as `cluster up` starts them. The command itself runs in the
-// process of the tests, which saves the start of another one for each cluster.
+// Starts clusters of node processes with `cluster up`. The command itself runs inside the test
+// process, which saves one process start per cluster.
 
 import type { Exit } from "../../bench/system/usage.ts";
 import { cli, type Ended, heardCli, type Said } from "../bench/cli/run-cli.ts";
@@ -11,20 +11,20 @@ interface StartedNode {
 }
 
 export interface Up {
-  /** Undefined while it serves. */
+  /** The command's exit code, or undefined while the cluster is running. */
   readonly exit: Exit | undefined;
   readonly err: string;
   readonly nodes: readonly StartedNode[];
-  /** What it says that clients are to be told. */
+  /** The value of RINGBENCH_CLUSTER that the command prints for clients. */
   readonly address: string;
-  /** With the command that watches the nodes. */
+  /** Resolves when the `cluster up` command, which supervises the nodes, exits. */
   readonly ended: Promise<Ended>;
 }
 
-/** Folders of clusters that run. */
+/** The running `cluster up` commands, by cluster folder. */
 const running = new Map<string, Promise<Ended>>();
 
-/** Resolves when all nodes serve, or when the command has ended. */
+/** Resolves when all nodes are serving, or when the command has exited. */
 export async function up(dir: string, ...words: string[]): Promise<Up> {
   const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...words, "--json"];
   const serves = Promise.withResolvers<Said>();
@@ -44,7 +44,7 @@ export async function up(dir: string, ...words: string[]): Promise<Up> {
   };
 }
 
-/** Resolves when the nodes have ended, and the command that watches them. */
+/** Resolves when the nodes and the command that supervises them have exited. */
 export async function down(dir: string): Promise<Ended> {
   const asked = await cli("cluster", "down", "--dir", dir);
   const ended = running.get(dir);
@@ -53,7 +53,7 @@ export async function down(dir: string): Promise<Ended> {
   return asked;
 }
 
-/** Ends all that `up` has started and that still run. */
+/** Stops every cluster that `up` started and that is still running. */
 export async function allDown(): Promise<void> {
   await Promise.all([...running.keys()].map(down));
 }

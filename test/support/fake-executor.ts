@@ -1,7 +1,7 @@
-// Executors for tests whose subject is neither the child process nor the measured value.
+// Trial executors for tests that depend neither on child processes nor on real measurements.
 //
-// The fake replaces only the store and the load generator. Phases, labels, rows and accounts come
-// from the code that makes the real ones, so they cannot differ in form.
+// The fake replaces only the store and the load generator. Phases, labels, rows and accounting come
+// from the production code, so their format always matches the real one.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -27,31 +27,32 @@ import type { Row } from "../../reports/model/result.ts";
 import { OperationKind } from "../../workloads/workload.ts";
 
 export interface FakeOptions {
-  /** The speed of the store, which an open loop may not reach. Default: 1000. */
+  /** The store's maximum throughput. An open loop may offer less. Default: 1000. */
   readonly opsPerSec?: (run: PlannedRun) => number;
-  /** The latency of every operation. Default: the time that the speed leaves each client. */
+  /** The latency of every operation. Default: the number of clients divided by the throughput. */
   readonly latencyNs?: (run: PlannedRun) => number;
   /**
-   * Called in the measured part of each run. If it throws, the trial fails with that error. If it
-   * aborts the signal of the benchmark, the row is partial and the last.
+   * Called in the measured phase of each run. If it throws, the trial fails with that error. If it
+   * aborts the benchmark's signal, the row is partial and no further rows follow.
    */
   readonly onRun?: (run: PlannedRun) => void | Promise<void>;
-  /** Changes a row, for example to add the staleness of a cluster, which the fake never judges. */
+  /** Modifies a row, for example to add staleness, which the fake does not measure. */
   readonly amendRow?: (row: Row, run: PlannedRun) => Row;
 }
 
-/** It is a part of a context: `cliWith(createFakeExecutor(), "run", file)`. */
+/** Can be passed as part of a CLI context: `cliWith(createFakeExecutor(), "run", file)`. */
 export interface FakeExecutor {
   readonly executeTrial: ExecuteTrial;
-  /** Advances only by the time that the runs claim to have taken. */
+  /** Advances only by the durations that the fake runs report. */
   readonly clock: Clock;
   /** All trials so far, in the order in which they began. */
   readonly trials: readonly PlannedTrial[];
 }
 
 /**
- * The passes of db_bench (scans, batches, a writer beside readers) run on the engine `null`, at a
- * speed that is deterministic but not the given one. Computed runs are executed for real.
+ * Creates the fake executor. The special db_bench passes (scans, batches, a writer concurrent with
+ * readers) run on the `null` engine, at a deterministic speed that ignores `opsPerSec`. Runs with
+ * the target "computed" are executed for real.
  */
 export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
   const trials: PlannedTrial[] = [];
@@ -86,15 +87,16 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 }
 
 /**
- * Runs real engines in this process, one trial after the other, and all other trials as usual.
- * There are no time slices and no memory limits, and a sample is closed instead of killed.
+ * Runs trials of engines in this process, one after the other, and all other trials as usual. There
+ * are no time slices and no memory limits, and the store of a sample trial is closed instead of
+ * killed.
  */
 export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
   const { timeSlices, dataParent } = host;
   const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.isSample);
   const real = { clock: slicer.time, timer: slicer.time, dataParent };
-  // A rehearsal only makes the figures better.
+  // Skip the rehearsal (a warm-up run), which only improves the measured values.
   const start = { ...trial, rehearsal: [] };
   const rows = executeRealTimeTrial(start, { ...observer, settle: slicer.settle }, real);
   try {
@@ -108,7 +110,7 @@ export const executeInProcess: ExecuteTrial = async function* (trial, observer, 
   }
 };
 
-/** The store has nothing left to do after its writes. */
+/** Reports that the store has no pending syncs or compactions after its writes. */
 const settle: Settle = async (_store, isUnsettled) => {
   if (isUnsettled) return undefined;
   return { syncNs: 0, compactionNs: 0, leftBytes: 0, costs: { cpuNs: 0 } };
@@ -136,7 +138,7 @@ async function createTarget(
     timer: { ...systemTimer, reference: undefined },
     checked: undefined,
     isPreloaded: isLeft,
-    // The load of an engine gives the size of its data. That of a cluster would only wait.
+    // An engine needs the load to compute its data size. For a cluster it would only take time.
     fill: async (load) => (run.target === "engine" ? load(store) : undefined),
     open: async () => store,
     closeTemporarily: async () => dir,
@@ -146,7 +148,7 @@ async function createTarget(
   };
 }
 
-/** Records the operations of the real workload at even distances, without sending them. */
+/** Records evenly spaced operations of the real workload, without sending them. */
 async function measure(
   phase: RunOptions,
   run: PlannedRun,
@@ -160,7 +162,7 @@ async function measure(
   const latencyNs = options.latencyNs?.(run) ?? (clients * 1e9) / speed;
   const inTime = Math.max(1, Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec));
   const planned = total === 0 ? inTime : Math.min(total, inTime);
-  // The warm-up for a time is a phase too.
+  // A timed warm-up is a separate phase, for which onRun must not be called.
   if (maxSeconds === run.workload.seconds) await options.onRun?.(run);
   const count = signal.aborted ? Math.ceil(planned / 2) : planned;
 
@@ -193,7 +195,9 @@ async function measure(
 
 const KINDS_DRAWN = 100;
 
-/** Returns the kinds of the first operations of the workload, which the rest repeats. */
+/**
+ * Returns the kinds of the workload's first operations. The rest of the run cycles through them.
+ */
 function drawKinds({ phase, workload }: RunOptions): OperationKind[] {
   if (phase === "load") return [OperationKind.insert];
   if (workload.kinds.length === 1) return [...workload.kinds];

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import fs from "node:fs";
 import path from "node:path";
 
-/** Names, contents and times of all files: what must not change. */
+/** Returns the name, metadata and content hash of every file, to detect any modification. */
 export function fingerprint(dir: string): string[] {
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   const files = entries.map((entry) => path.join(entry.parentPath, entry.name)).sort();

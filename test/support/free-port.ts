@@ -1,8 +1,8 @@
-// Ports of this machine that tests may use.
+// Helpers for local TCP ports in tests.
 
 import net from "node:net";
 
-/** A port on which nobody listens: it was opened, and closed again. */
+/** Returns a port without a listener, by opening an ephemeral port and closing it again. */
 export function freePort(): Promise<number> {
   return new Promise((resolve) => {
     const server = net.createServer().listen(0, "127.0.0.1", () => {
@@ -12,7 +12,7 @@ export function freePort(): Promise<number> {
   });
 }
 
-/** Whether somebody listens there. */
+/** Returns whether a server accepts connections on the port. */
 export function answers(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect(port, "127.0.0.1");
@@ -24,7 +24,7 @@ export function answers(port: number): Promise<boolean> {
   });
 }
 
-/** Connects to who listens there now. `gone` resolves when that one has ended. */
+/** Connects to the current listener. `gone` resolves when that listener closes the connection. */
 export function watchListener(port: number): Promise<{ readonly gone: Promise<void> }> {
   return new Promise((resolve, reject) => {
     const socket = net.connect(port, "127.0.0.1");

@@ -1,17 +1,17 @@
-// Gives damaged and random bytes to a decoder. Each input follows from its seed alone, and their
-// number is fixed, so a failure comes back with the seed that it names.
+// Feeds mutated and random bytes to a decoder. Each input is determined by its seed, and the number
+// of inputs is fixed, so a failure can be reproduced from the seed in its message.
 //
-// A decoder must take an input or refuse it with an error of its own. It fails for any other error,
-// for an input on which it does not return, and for one that takes far more memory than it has
-// bytes. Inputs lie in the middle of a larger buffer, so that a read beyond their end finds noise.
+// A decoder must accept an input or reject it with one of its own error codes. The test fails on
+// any other error, on a hang, and on an allocation far larger than the input. Inputs lie in the
+// middle of a larger buffer, so that an out-of-bounds read sees garbage.
 
 import { getHeapStatistics } from "node:v8";
 import { createContext, runInContext } from "node:vm";
 import { Random } from "../../workloads/random.ts";
 
-/** Inputs of each fuzzer; the nightly run tries over 10,000,000 with all of them. */
+/** The number of inputs per fuzzer. All fuzzers together try over 10,000,000 in the nightly run. */
 export const FUZZ_INPUTS = process.env.RINGBENCH_NIGHTLY === "1" ? 400_000 : 2000;
-/** Tries one input alone. */
+/** If set, only the input with this seed is tried. */
 const ONLY_SEED = process.env.RINGBENCH_FUZZ_SEED;
 
 const EDITS_MAX = 4;
@@ -20,12 +20,12 @@ const RANDOM_BYTES_MAX = 200;
 const NOISE_BYTES = 32;
 const GROWTH_BYTES_MAX = 64 * 1024 * 1024;
 
-/** Inputs between two looks at the clock, which take milliseconds in all. */
+/** The number of inputs that share one timeout. They normally take a few milliseconds in total. */
 const PIECE_INPUTS = 1000;
-/** Only for a decoder that never returns. */
+/** Only a decoder that hangs reaches this timeout. */
 const PIECE_MS_MAX = 120_000;
 
-/** Lengths and counts at their limits, as words, as varints and as text. */
+/** Extreme lengths and counts, encoded as fixed-width integers, as varints and as text. */
 const EXTREMES = [
   ...["00000000", "ffffffff", "ffffff7f", "00000080", "7fffffff", "ffffffffffffffff"],
   ...["ffffffff0f", "ffffffffffffff0f", "ffffffffffffffff7f", "80808080808080808000"],
@@ -34,22 +34,22 @@ const EXTREMES = [
   .concat(["-1", "1e999", "9007199254740993", "null", "\n", "\ufeff"].map((it) => Buffer.from(it)));
 
 export interface Fuzzed {
-  /** Valid inputs, which are damaged. */
+  /** Valid inputs, which the fuzzer mutates. */
   readonly samples: readonly Uint8Array[];
-  /** The codes of the errors by which the decoder may refuse an input. */
+  /** The error codes with which the decoder may reject an input. */
   readonly refusals: readonly string[];
   /**
-   * Decodes the input, which was made from `sample`, and throws if the result is wrong. Returns
-   * whether the decoder took it.
+   * Decodes `input`, which is a mutation of `sample`, and throws if the result is wrong. Returns
+   * whether the decoder accepted the input.
    */
   readonly takes: (input: Uint8Array, sample: Uint8Array) => boolean;
 }
 
-/** Throws for the first input that the decoder neither takes nor refuses, with its seed. */
+/** Throws, naming the seed, at the first input that is neither accepted nor properly rejected. */
 export function fuzz(fuzzed: Fuzzed): void {
   for (const sample of fuzzed.samples) {
-    if (!attempt(fuzzed, sample, sample, "an undamaged sample"))
-      throw new Error("refused a sample");
+    if (!attempt(fuzzed, sample, sample, "an unmodified sample"))
+      throw new Error("the decoder rejected an unmodified sample");
   }
   if (ONLY_SEED !== undefined) {
     attemptSeed(fuzzed, Number(ONLY_SEED));
@@ -67,13 +67,14 @@ export function fuzz(fuzzed: Fuzzed): void {
       runWithin(PIECE_MS_MAX, runPiece);
     } catch (error) {
       if ((error as { code?: string }).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-      throw new Error(`${nameOf(seed)}: the decoder does not return`, { cause: error });
+      throw new Error(`${nameOf(seed)}: the decoder hangs`, { cause: error });
     }
   }
-  if (refused === 0) throw new Error("no input was refused, so the damage does not reach it");
+  if (refused === 0)
+    throw new Error("no input was rejected, so the mutations do not reach the decoder");
 }
 
-/** Ends an endless loop in `run` by an error, which a timer could not. */
+/** Runs `run` under a vm timeout, which can interrupt an endless loop whereas a timer cannot. */
 function runWithin(timeout: number, run: () => void): void {
   runInContext("run()", createContext({ run }), { timeout });
 }
@@ -104,9 +105,9 @@ function attempt(
   } catch (error) {
     if (!refusals.includes((error as { code?: string }).code ?? "")) failure = error;
   }
-  // A refused input counts too: its memory was taken before the decoder saw that it is damaged.
+  // This applies to rejected inputs too: the decoder may allocate before it detects the damage.
   const growth = getHeapStatistics().external_memory - before;
-  if (growth > GROWTH_BYTES_MAX) failure ??= new Error(`it took ${growth} bytes of memory`);
+  if (growth > GROWTH_BYTES_MAX) failure ??= new Error(`the decoder allocated ${growth} bytes`);
   if (failure === undefined) return isTaken;
   const hex = Buffer.from(bytes).toString("hex");
   throw new Error(`${name}: ${failure}\nInput: ${hex}`, { cause: failure });
@@ -157,7 +158,7 @@ function edit(bytes: Uint8Array, random: Random): Uint8Array {
   }
 }
 
-/** Replaces `removed` bytes at `at` by others. */
+/** Replaces `removed` bytes at offset `at` with `added`. */
 function splice(bytes: Uint8Array, at: number, removed: number, added: Uint8Array): Uint8Array {
   const rest = bytes.subarray(at + removed);
   const result = new Uint8Array(at + added.length + rest.length);

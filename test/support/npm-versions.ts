@@ -9,7 +9,7 @@ import { promisify } from "node:util";
 export const NPM_VERSIONS = [10, 11, 12] as const;
 export type NpmVersion = (typeof NPM_VERSIONS)[number];
 
-/** Installs that npm into `dir`, and returns `env` with it first on the PATH. */
+/** Installs the given npm version into `dir`, and returns `env` with it first on the PATH. */
 export async function installNpm(
   version: NpmVersion,
   dir: string,
@@ -19,7 +19,8 @@ export async function installNpm(
   const options = { env: { ...env, ...quick } };
   await promisify(execFile)("npm", ["install", "--prefix", dir, `npm@${version}`], options);
   const folders = [path.join(dir, "node_modules", ".bin"), env.PATH];
-  // npm 12 needs Node 22 or later. The others run on the Node of the machine, which may be older.
+  // npm 12 requires Node 22 or later. Earlier versions run on the system's Node, which may be
+  // older.
   if (version >= 12) folders.unshift(path.dirname(process.execPath));
   return { ...options.env, PATH: folders.join(path.delimiter) };
 }

@@ -1,4 +1,4 @@
-// Time between two questions to another process, which needs the processor until it is ready.
+// A short delay between two polls of another process, which needs the CPU to get ready.
 
 import { systemTimer } from "../../bench/measure/timer.ts";
 

@@ -1,11 +1,12 @@
-// Engines of ours with a bug: a line of their source is another when a process loads them.
+// Builds variants of the built-in engines with an injected bug: a piece of their source is replaced
+// when a process loads them.
 
 import fs from "node:fs";
 import path from "node:path";
 import { pathToFileURL } from "node:url";
 
 export interface PlantedBug {
-  /** The source file, below engines/. */
+  /** The source file, relative to engines/. */
   readonly file: string;
   readonly from: string;
   readonly to: string;
@@ -13,14 +14,14 @@ export interface PlantedBug {
 
 const ENGINES = pathToFileURL(path.resolve("engines")).href;
 
-/** Writes the module of the engine with the bug, and returns its path. */
+/** Writes the module of the engine with the injected bug, and returns its path. */
 export function plantedEngine(dir: string, engine: string, name: string, bug: PlantedBug): string {
   const file = path.join(dir, `${name}.mjs`);
   const target = `${ENGINES}/${bug.file}`;
   if (!fs.readFileSync(path.join("engines", bug.file), "utf8").includes(bug.from)) {
-    throw new Error(`${bug.file} has no longer: ${bug.from}`);
+    throw new Error(`${bug.file} no longer contains: ${bug.from}`);
   }
-  // All modules of the engine load once more, under names of their own.
+  // The "?planted" suffix makes Node load a separate copy of all the engine's modules.
   fs.writeFileSync(
     file,
     `import { registerHooks } from "node:module";

@@ -10,14 +10,14 @@ function readProc(pid: number, file: string): string {
   }
 }
 
-/** The fields after the name of the program, which may contain spaces. */
+/** Parses the fields that follow the program name, which may itself contain spaces. */
 function readStat(pid: number): { readonly state: string; readonly parent: number } {
   const stat = readProc(pid, "stat");
   const [state = "", parent] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return { state, parent: Number(parent) };
 }
 
-/** A zombie has ended, although a container may have no init process that collects it. */
+/** Treats a zombie as dead, because a container may have no init process that reaps it. */
 export function isAlive(pid: number): boolean {
   return !["", "Z", "X"].includes(readStat(pid).state);
 }

@@ -1,11 +1,14 @@
-// For tests of what a comparison makes of its trials: only the first round is real, since each
-// trial takes a process and a second. test/bench/methods/choose/trials.test.ts has real ones.
+// For tests of how a comparison evaluates its trials. Only the first round really runs, because
+// each trial costs a process and a second. test/bench/methods/choose/trials.test.ts runs real ones.
 
 import { vi } from "vitest";
 import { listRemaining, SideBySide } from "../../bench/methods/choose/trials.ts";
 import { stopAfter } from "../../bench/run/scheduler.ts";
 
-/** Later rounds repeat the samples of the first, until `vi.restoreAllMocks`. Each counts as 1 s. */
+/**
+ * Makes later rounds repeat the rows of the first, until `vi.restoreAllMocks`. Each round counts as
+ * 1 s.
+ */
 export function repeatFirstStarts(): void {
   const { runRounds } = SideBySide.prototype;
   const spy = vi.spyOn(SideBySide.prototype, "runRounds");

@@ -1,5 +1,4 @@
-// Runs the command line as a program, which alone answers to `import "ringbench"` in modules of
-// users.
+// Runs the CLI as a separate process. Only there does `import "ringbench"` resolve in user modules.
 
 import { spawnSync } from "node:child_process";
 import path from "node:path";

@@ -1,18 +1,19 @@
-// Starts the servers of stores for tests, each on a port of its own.
+// Starts database servers for tests, each on its own port.
 
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
 import { answers } from "./free-port.ts";
 import { pause } from "./pause.ts";
 
-/** A user other than root, as whom some servers must run. */
+/** A non-root user, for servers that refuse to run as root. */
 type ServerUser = Pick<SpawnOptions, "uid" | "gid">;
 
 const running = new Set<ChildProcess>();
 
 /**
- * Resolves when the port answers. Rejects with what the program printed if it ends before. The test
- * file must say `afterAll(endServers)` where it declares its tests: later, Vitest ignores it.
+ * Resolves when the port accepts connections. Rejects with the program's output if it exits first.
+ * The test file must call `afterAll(endServers)` while it declares its tests, because Vitest
+ * ignores hooks that are registered later.
  */
 export async function startServer(
   program: string,
@@ -30,13 +31,13 @@ export async function startServer(
     });
   }
   while (!(await answers(port))) {
-    if (child.exitCode !== null) throw new Error(`${program} ended: ${printed}`);
+    if (child.exitCode !== null) throw new Error(`${program} exited: ${printed}`);
     await pause();
   }
   return child;
 }
 
-/** Ends all servers. They may first remove what they have in shared memory. */
+/** Stops all servers with SIGINT, so that they can clean up their shared memory. */
 export async function endServers(): Promise<void> {
   const ends = [...running].map(async (child) => {
     const end = once(child, "exit");

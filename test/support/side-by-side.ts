@@ -1,4 +1,5 @@
-// What `SideBySide` takes from the lifecycle, for tests that use it without one.
+// The dependencies that `SideBySide` normally gets from the benchmark lifecycle, for tests that use
+// it on its own.
 
 import { systemTimer } from "../../bench/measure/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
@@ -8,7 +9,9 @@ import { systemClock } from "../../engines/storage/machine.ts";
 
 type Replaced = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
 
-/** The machine has no capacity, which must not keep the engines of a round apart. */
+/**
+ * The host reports a capacity of zero, which must not stop a round's engines from running together.
+ */
 export function createHost(
   replaced: Replaced = {},
 ): Pick<SideBySideOptions, "session" | "scheduler"> {
@@ -20,7 +23,7 @@ export function createHost(
     warn: () => {},
     ...replaced,
   };
-  const probe = () => Promise.reject(new Error("engines side by side are not probed"));
+  const probe = () => Promise.reject(new Error("side-by-side engines must not be probed"));
   const scheduler = new Scheduler({
     ...session,
     probe,

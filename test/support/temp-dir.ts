@@ -1,4 +1,4 @@
-// Where tests put their folders.
+// Chooses the temp directory for tests.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -7,12 +7,13 @@ const IN_MEMORY = "/dev/shm";
 const ROOM_BYTES_MIN = 4 * 2 ** 30;
 
 /**
- * The environment that puts temporary folders in memory, where there is room: stores sync often,
- * and a disk takes milliseconds for each. The nightly run uses the disk, and so does a run whose
- * TMPDIR says where.
+ * Returns a TMPDIR in memory (/dev/shm) if that has enough free space, because stores sync often
+ * and each sync takes milliseconds on a disk. The nightly run uses the disk, and an explicit TMPDIR
+ * is respected.
  *
- * Links in the path are resolved, since tests compare their folders with what `process.cwd()` and
- * git report. On macOS the temporary folder is below /var, a link to /private/var.
+ * Symbolic links in the path are resolved, since tests compare their folders with what
+ * `process.cwd()` and git report. On macOS the temp directory is below /var, a link to
+ * /private/var.
  */
 export function tempDirVariable(given: NodeJS.ProcessEnv): { readonly TMPDIR: string } {
   const usual = { TMPDIR: fs.realpathSync(given.TMPDIR || os.tmpdir()) };

@@ -48,10 +48,10 @@ describe.each(NAMES)("%s", (name) => {
 describe("validation", () => {
   test("rejects an unknown workload or property, and suggests the closest name", () => {
     expect(() => named("write-raed")).toThrow(
-      'unknown workload "write-raed"; the nearest match is "write-read"',
+      'unknown workload "write-raed"; did you mean "write-read"?',
     );
     expect(() => named("write-read", { properties: { writeback: "1" } })).toThrow(
-      'unknown property "writeback"; the nearest match is "writesback"',
+      'unknown property "writeback"; did you mean "writesback"?',
     );
     expect(() => named("workloada", { properties: { readproportoin: "1" } })).toThrow(
       "readproportion",

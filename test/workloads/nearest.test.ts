@@ -6,32 +6,34 @@ test.each([
   ["LMBD", "lmdb"],
   ["hash", "hashlog"],
   ["le", "leveldb"],
-])("%j is nearest to %s", (name, expected) => {
-  expect(suggestNames(name, ["lmdb", "leveldb", "hashlog"])).toBe(`the nearest is "${expected}"`);
+])("for %j, suggests %s", (name, expected) => {
+  expect(suggestNames(name, ["lmdb", "leveldb", "hashlog"])).toBe(`did you mean "${expected}"?`);
 });
 
-test("the message is one line, whatever the name", () => {
+test("the unknown-name message is a single line for any name", () => {
   expect(describeUnknownName("engine", "lvldb", ["lmdb", "leveldb"])).toBe(
-    'unknown engine "lvldb"; the nearest is "leveldb"',
+    'unknown engine "lvldb"; did you mean "leveldb"?',
   );
-  expect(describeUnknownName("engine", "a\nb", [])).toBe('unknown engine "a\\nb"; there is none');
-  expect(describeUnknownName("engine", "x".repeat(500), ["lmdb"])).toContain(
-    "; there is only lmdb",
+  expect(describeUnknownName("engine", "a\nb", [])).toBe(
+    'unknown engine "a\\nb"; there are no valid values',
   );
+  expect(describeUnknownName("engine", "x".repeat(500), ["lmdb"])).toContain("; expected lmdb");
   expect(quoteInput("x".repeat(500)).length).toBeLessThan(70);
 });
 
-test("the nearest is told only where it can have been meant", () => {
+test("a name is suggested only if it is similar enough to the input", () => {
   const properties = ["status", "table", "target", "label", "db", "exporter", "exportfile"];
   const more = [...properties, "operationcount", "recordcount", "workload"];
   const told = (name: string) => describeUnknownName("property", name, more).split("; ")[1];
-  expect(told("recordcuont")).toBe('the nearest is "recordcount"');
-  expect(told("record")).toBe('the nearest is "recordcount"');
-  expect(told("tbale")).toBe('the nearest is "table"');
-  expect(told("hosts")).toBe("no known name is like it");
-  expect(told("a")).toBe("no known name is like it");
-  expect(suggestNames("hosts", more, "ringbench --help")).toBe("`ringbench --help` lists them");
+  expect(told("recordcuont")).toBe('did you mean "recordcount"?');
+  expect(told("record")).toBe('did you mean "recordcount"?');
+  expect(told("tbale")).toBe('did you mean "table"?');
+  expect(told("hosts")).toBe("no similar name exists");
+  expect(told("a")).toBe("no similar name exists");
+  expect(suggestNames("hosts", more, "ringbench --help")).toBe(
+    "run `ringbench --help` to list the valid names",
+  );
   expect(describeUnknownName("operation", "incr", ["get", "set"])).toBe(
-    'unknown operation "incr"; there are get, set',
+    'unknown operation "incr"; expected one of get, set',
   );
 });

@@ -1,6 +1,6 @@
 import { type Operation, OperationKind, type WorkloadClient } from "../../workloads/workload.ts";
 
-/** An operation for clients to fill in. */
+/** Returns a blank operation for a client to fill in. */
 export function operation(): Operation {
   return {
     kind: OperationKind.read,
@@ -12,7 +12,7 @@ export function operation(): Operation {
   };
 }
 
-/** Copies of the next `count` operations of a client. */
+/** Returns copies of the next `count` operations of a client. */
 export function take(client: WorkloadClient, count: number): Operation[] {
   const filled = operation();
   return Array.from({ length: count }, () => {

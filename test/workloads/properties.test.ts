@@ -37,22 +37,22 @@ describe("Java's properties grammar", () => {
     expect(parsed(text)).toEqual(expected);
   });
 
-  test.each(["a=\\u12", "a=\\u12g4", "a=\\u"])("%j has a malformed escape", (text) => {
+  test.each(["a=\\u12", "a=\\u12g4", "a=\\u"])("rejects the malformed escape in %j", (text) => {
     expect(() => mergeProperties([text])).toThrow(WorkloadError);
     expect(() => mergeProperties([text])).toThrow("malformed \\u escape");
   });
 });
 
 describe("merging", () => {
-  test("later files win, and overrides over all of them", () => {
+  test("later files take precedence, and overrides take precedence over all files", () => {
     const merged = mergeProperties(["a=1\nb=1\nc=1", "b=2\nc=2"], ["c=3", "d=4", "d=5", "e=x=y"]);
     expect(Object.fromEntries(merged)).toEqual({ a: "1", b: "2", c: "3", d: "5", e: "x=y" });
   });
 
-  test.each(["recordcount", "=5", ""])("the override %j is refused", (override) => {
+  test.each(["recordcount", "=5", ""])("the override %j is rejected", (override) => {
     try {
       mergeProperties([], [override]);
-      expect.fail("taken");
+      expect.fail("the override was accepted");
     } catch (error) {
       expect((error as WorkloadError).code).toBe("WORKLOAD_PROPERTY_SYNTAX");
     }
@@ -60,20 +60,20 @@ describe("merging", () => {
 });
 
 test.each([
-  ["count", "10.000", '"10.000" is no whole number; write 10000, without'],
-  ["count", "100k", '"100k" is no whole number; write 100000'],
-  ["count", "1.5M", '"1.5M" is no whole number; write 1500000'],
-  ["count", "1e6", '"1e6" is no whole number; write 1000000'],
+  ["count", "10.000", '"10.000" is not an integer; write 10000, without'],
+  ["count", "100k", '"100k" is not an integer; write 100000'],
+  ["count", "1.5M", '"1.5M" is not an integer; write 1500000'],
+  ["count", "1e6", '"1e6" is not an integer; write 1000000'],
   ["share", "0,5", '"0,5" is not a number; write 0.5, with a decimal point'],
   ["share", "1,000", /"1,000" is not a number$/],
-])("%s=%s is refused with the right spelling", (name, value, message) => {
+])("%s=%s is rejected, with the correct spelling if it is unambiguous", (name, value, message) => {
   const table = { count: integerProperty("1", 0), share: numberProperty("1", 0, 1) };
   expect(() => new PropertyReader(mergeProperties([], [`${name}=${value}`]), table)).toThrow(
     message,
   );
 });
 
-test("any text is properties, or refused", () => {
+test("fuzzed input is either parsed or rejected with a syntax error", () => {
   const text = "# a comment\na=1\n  b : two \\\n  lines\r\nc\\ d\t\\u0041\\t\\\\\n";
   fuzz({
     samples: [Buffer.from(text)],

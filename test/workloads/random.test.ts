@@ -9,9 +9,9 @@ function draws(random: Random, count = 50): number[] {
 }
 
 describe("Random", () => {
-  test("the same seed gives the same stream, for ever", () => {
+  test("the same seed gives the same stream, in every release", () => {
     expect(draws(new Random(42))).toEqual(draws(new Random(42)));
-    // Figures of the first version: a change here changes every published seed.
+    // Values from the first release. Changing them changes the outcome of every published seed.
     expect(draws(new Random(1), 3)).toMatchInlineSnapshot(`
       [
         -855831883,
@@ -28,7 +28,7 @@ describe("Random", () => {
     `);
   });
 
-  test("seeds and labels that are near give streams that share nothing", () => {
+  test("similar seeds and labels give streams without common values", () => {
     const streams = [
       new Random(0),
       new Random(1),
@@ -43,11 +43,11 @@ describe("Random", () => {
       new Random(1).split("b").split("a"),
     ];
     const all = streams.flatMap((random) => draws(random, 200));
-    // By chance, 2200 of 2^32 values hold a double in one of 1800 seeds; these do not.
+    // 2200 random 32-bit values contain a duplicate with probability 1/1800. These seeds do not.
     expect(new Set(all).size).toBe(all.length);
   });
 
-  test("splitting neither reads nor moves the stream", () => {
+  test("split() neither depends on nor advances the parent's position", () => {
     const drawn = new Random(5);
     draws(drawn);
     const fresh = new Random(5);
@@ -56,7 +56,7 @@ describe("Random", () => {
     expect(draws(fresh)).toEqual(draws(new Random(5)));
   });
 
-  test("doubles are in [0, 1), even, and use all 53 bits", () => {
+  test("doubles are uniform in [0, 1) and use all 53 bits", () => {
     const random = new Random(6);
     const cells = new Array<number>(256).fill(0);
     const ones = new Array<number>(53).fill(0);
@@ -74,17 +74,20 @@ describe("Random", () => {
     for (const count of ones) expect(Math.abs(count - draws / 2)).toBeLessThan(800);
   });
 
-  test.each([1, 2, 3, 1000, 2 ** 32, 2 ** 32 + 1, 3 * 2 ** 51, 2 ** 53])("below %i", (bound) => {
-    const random = new Random(7);
-    const thirds = [0, 0, 0];
-    for (let i = 0; i < 30_000; i++) {
-      const draw = random.nextBelow(bound);
-      if (!(Number.isInteger(draw) && draw >= 0 && draw < bound)) expect.fail(`seed 7: ${draw}`);
-      const third = Math.floor((draw / bound) * 3);
-      thirds[third] = thirds[third]! + 1;
-    }
-    if (bound >= 1000) expect(chiSquareP(thirds, [1 / 3, 1 / 3, 1 / 3])).toBeGreaterThan(ALPHA);
-  });
+  test.each([1, 2, 3, 1000, 2 ** 32, 2 ** 32 + 1, 3 * 2 ** 51, 2 ** 53])(
+    "nextBelow(%i) is uniform and in range",
+    (bound) => {
+      const random = new Random(7);
+      const thirds = [0, 0, 0];
+      for (let i = 0; i < 30_000; i++) {
+        const draw = random.nextBelow(bound);
+        if (!(Number.isInteger(draw) && draw >= 0 && draw < bound)) expect.fail(`seed 7: ${draw}`);
+        const third = Math.floor((draw / bound) * 3);
+        thirds[third] = thirds[third]! + 1;
+      }
+      if (bound >= 1000) expect(chiSquareP(thirds, [1 / 3, 1 / 3, 1 / 3])).toBeGreaterThan(ALPHA);
+    },
+  );
 
   test("bits of neighbouring streams are not correlated", () => {
     let agreeing = 0;
@@ -97,7 +100,7 @@ describe("Random", () => {
     expect(Math.abs(agreeing - 32_000)).toBeLessThan(600);
   });
 
-  test("seeds that are no whole number are refused", () => {
+  test("rejects a seed that is not a non-negative safe integer", () => {
     for (const seed of [-1, 0.5, Number.NaN, 2 ** 53]) {
       expect(() => new Random(seed)).toThrow(RangeError);
     }

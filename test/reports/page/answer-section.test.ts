@@ -69,7 +69,7 @@ test("with several workloads, each engine has a row of throughputs and labels", 
   expect(text).toMatch(
     /^The leader varied with the workload: hashlog or memory for workloada; lsm for workloade\. /,
   );
-  expect(text).toContain("Others may be as fast in workloada: more starts are needed.");
+  expect(text).toContain("Other engines may be as fast in workloada: more trials are needed.");
   expect(rows.map((cells) => cells.slice(0, 3))).toEqual([
     ["Engine", "workloada 100 % reads", "workloade 100 % reads"],
     ["hashlog", "led 90.0 k", "–"],
@@ -84,7 +84,7 @@ test("recommends an engine that never loses, unless a comparison is inconclusive
   const sure = choice({ undecided: [] });
   const open = topOf(chosen({ workloada: choice(), workloadb: choice() }));
   expect(open.text).toMatch(
-    /^hashlog led in each of the 2 workloads, but others may be as fast: more starts/,
+    /^hashlog led in each of the 2 workloads, but other engines may be as fast: more trials/,
   );
   const { text } = topOf(chosen({ workloada: sure, workloadb: sure }));
   expect(text).toMatch(/^Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
@@ -97,7 +97,7 @@ test("shows the durability of an engine that ran at a different level", () => {
   ];
   const one = topOf(chosen({ mix: choice({ rows }) }));
   expect(one.rows[2]![0]).toBe("lmdb (group)");
-  expect(one.text).toContain("lmdb (group): slower than hashlog; works at durability group");
+  expect(one.text).toContain("lmdb (group): slower than hashlog; runs at durability group");
   const two = topOf(chosen({ workloada: choice({ rows }), workloadb: choice({ rows }) }));
   expect(two.rows.map(([name]) => name)).toContain("lmdb (group)");
 });
@@ -125,7 +125,7 @@ test("lists the failures if every engine failed", () => {
     rows: [{ engine: "lsm", failure: "disk full" }],
   });
   const { text, rows } = topOf(makeResult([], { choices: { mix: failed } }));
-  expect(text).toMatch(/^No engine could be measured\. .* lsm: left out: disk full$/);
+  expect(text).toMatch(/^No engine could be measured\. .* lsm: excluded: disk full$/);
   expect(rows[1]![0]).toBe("lsm");
 });
 

@@ -287,7 +287,7 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
         .filter((box) => box.scrollWidth > box.clientWidth + 1).map((box) => box.textContent)`,
     );
     expect(cut).toEqual([]);
-    expect(await pages.page.getByText("Figures as a table").first().isVisible()).toBe(false);
+    expect(await pages.page.getByText("Data as a table").first().isVisible()).toBe(false);
     expect((await pages.page.pdf({ preferCSSPageSize: true })).length).toBeGreaterThan(20_000);
     await pages.page.emulateMedia({ media: "screen", colorScheme: "dark" });
     // The page receives the media change asynchronously.

@@ -246,7 +246,7 @@ describe("the report", () => {
       ...["stall", "40", "20.0 ms", "0.80 %", "–", "–"],
       ...["toString", "1", "0 ns", "0 %", "–", "–"],
     ]);
-    expectIn(section, "3 more were dropped");
+    expectIn(section, "3 more events were dropped");
     expectIn(section, "4 files into level 1");
     expectIn(section, "<td>unfinished</td>");
     expectIn(text, 'class="kind k-stall"');

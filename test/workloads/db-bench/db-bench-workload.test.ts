@@ -152,7 +152,7 @@ describe("db_bench", () => {
   test("invalid options are rejected with a message that names them", () => {
     const good = { benchmark: "fillseq", records: 10, operations: 10, seed: 1 };
     expect(() => new DbBenchWorkload({ ...good, benchmark: "readrandm" })).toThrow(
-      'unknown benchmark "readrandm"; the nearest match is "readrandom"',
+      'unknown benchmark "readrandm"; did you mean "readrandom"?',
     );
     expect(() => new DbBenchWorkload({ ...good, records: 0 })).toThrow("records must be");
     expect(() => new DbBenchWorkload({ ...good, keyBytes: 7 })).toThrow("key size must be");

@@ -1,8 +1,9 @@
-// Pearson's chi-square test, for generators against their exact laws.
+// Pearson's chi-square test, for comparing generators with their exact distributions.
 
 /**
- * The chance that counts drawn from `law` differ from it by as much as these do. Cells that expect
- * less than 5 are pooled. Counts where the law has none give 0.
+ * Returns the p-value of the hypothesis that `counts` were drawn with the given probabilities.
+ * Cells with an expected count below 5 are pooled. Returns 0 if a cell of probability 0 has a
+ * count.
  */
 export function chiSquareP(counts: readonly number[], law: readonly number[]): number {
   const total = counts.reduce((sum, count) => sum + count, 0);
@@ -29,14 +30,14 @@ export function chiSquareP(counts: readonly number[], law: readonly number[]): n
   return upperTail(statistic, cells - 1);
 }
 
-/** P(chi-square with so many degrees of freedom > x), by the Wilson-Hilferty approximation. */
+/** Returns P(X > x) for a chi-square variable X, by the Wilson-Hilferty approximation. */
 function upperTail(x: number, degrees: number): number {
   const variance = 2 / (9 * degrees);
   const z = (Math.cbrt(x / degrees) - (1 - variance)) / Math.sqrt(variance);
   return normalUpperTail(z);
 }
 
-/** P(standard normal > z), by the continued fraction for the tail and by symmetry. */
+/** Returns P(Z > z) for a standard normal Z: a series near 0, else a continued fraction. */
 function normalUpperTail(z: number): number {
   if (z < 0) return 1 - normalUpperTail(-z);
   if (z < 1.5) {

@@ -1,5 +1,5 @@
-// Each bare generator against its exact law, by chi-square over two million draws with a fixed
-// seed.
+// Compares each generator with its exact distribution, using a chi-square test over two million
+// draws with a fixed seed.
 
 import { describe, expect, test } from "vitest";
 import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
@@ -17,7 +17,7 @@ const ITEMS = 1000;
 const DRAWS = 2_000_000;
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? [1, 2, 3] : [1];
 
-/** A law that holds is refused by chance once in ten thousand seeds. */
+/** The significance level: a correct generator fails for one seed in 10,000. */
 const ALPHA = 1e-4;
 
 function draw(distribution: string, seed: number, theta?: number): number[] {
@@ -38,7 +38,7 @@ const LAWS: Readonly<Record<string, () => number[]>> = {
   exponential: () => exponentialLaw(ITEMS),
 };
 
-describe("generators follow their exact laws", () => {
+describe("generators follow their exact distributions", () => {
   test.each(Object.keys(LAWS))("%s", (distribution) => {
     const law = LAWS[distribution]!();
     expect(law.reduce((sum, chance) => sum + chance, 0)).toBeCloseTo(1, 9);
@@ -48,7 +48,7 @@ describe("generators follow their exact laws", () => {
     }
   });
 
-  test("sequential gives every item in turn", () => {
+  test("sequential cycles through the items", () => {
     expect(draw("sequential", 1)).toEqual(new Array(ITEMS).fill(DRAWS / ITEMS));
     const uneven = countDraws({ distribution: "sequential", items: 3, count: 7, seed: 1 });
     expect(uneven).toEqual([3, 2, 2]);
@@ -59,7 +59,7 @@ describe("generators follow their exact laws", () => {
     expect(p).toBeGreaterThan(ALPHA);
   });
 
-  test.each([1, 1.2, 2, 3.5])("theta %f, where the true Zipf law takes over", (theta) => {
+  test.each([1, 1.2, 2, 3.5])("theta %f, for which the exact Zipf generator is used", (theta) => {
     const law = zipfLaw(ITEMS, theta);
     expect(chiSquareP(draw("zipfian", 1, theta), law)).toBeGreaterThan(ALPHA);
     const latest = [0, ...zipfLaw(ITEMS - 1, theta).reverse()];
@@ -67,8 +67,8 @@ describe("generators follow their exact laws", () => {
   });
 });
 
-describe("the test can fail", () => {
-  test("the true Zipf law is refused for YCSB's zipfian: rank 2 is overweight by 17 %", () => {
+describe("the chi-square test detects wrong distributions", () => {
+  test("YCSB's zipfian differs from exact Zipf: rank 2 is drawn 17 % too often", () => {
     const counts = draw("zipfian", 1);
     expect(chiSquareP(counts, zipfLaw(ITEMS, 0.99))).toBeLessThan(1e-100);
     const truth = zipfLaw(ITEMS, 0.99)[2]!;
@@ -76,17 +76,17 @@ describe("the test can fail", () => {
     expect(counts[2]! / DRAWS / truth).toBeLessThan(1.19);
   });
 
-  test("a uniform law that is 2 % off in its halves is refused", () => {
+  test("a uniform distribution differs from one whose halves are off by 2 %", () => {
     const tilted = Array.from({ length: ITEMS }, (_, i) => (i < ITEMS / 2 ? 1.02 : 0.98) / ITEMS);
     expect(chiSquareP(draw("uniform", 1), tilted)).toBeLessThan(1e-6);
   });
 
-  test("the neighbouring exponent of a zipfian is refused", () => {
+  test("a zipfian with theta 0.99 differs from one with theta 0.985", () => {
     expect(chiSquareP(draw("zipfian", 1), ycsbZipfianLaw(ITEMS, 0.985))).toBeLessThan(1e-6);
   });
 });
 
-describe("published figures of the real YCSB", () => {
+describe("generators match values published for YCSB", () => {
   test("zipfian: the first ranks and the mean", () => {
     const law = ycsbZipfianLaw(ITEMS, 0.99);
     const known = [0.129384, 0.065142, 0.05104, 0.036339, 0.028259, 0.023136, 0.019594, 0.016998];
@@ -106,7 +106,7 @@ describe("published figures of the real YCSB", () => {
     expect(Math.abs(below857 / DRAWS - 0.95008)).toBeLessThan(0.0008);
   });
 
-  test("scrambled: the hottest item gets 1/zeta and its share of the tail", () => {
+  test("scrambled: the hottest item has probability 1/zeta, plus its part of the tail", () => {
     const counts = draw("scrambled", 1);
     const hottest = Math.max(...counts) / DRAWS;
     expect(hottest).toBeGreaterThan(1 / 26.469);
@@ -116,7 +116,7 @@ describe("published figures of the real YCSB", () => {
 });
 
 describe("arguments", () => {
-  test("the same seed gives the same counts, another seed others", () => {
+  test("the counts are determined by the seed", () => {
     for (const distribution of DISTRIBUTIONS) {
       const options = { distribution, items: 50, count: 2000, seed: 7 };
       expect(countDraws(options)).toEqual(countDraws(options));
@@ -125,7 +125,7 @@ describe("arguments", () => {
     }
   });
 
-  test("every size from one item on keeps draws inside", () => {
+  test("draws stay in range for 1 to 5 items", () => {
     for (const distribution of DISTRIBUTIONS) {
       for (const items of [1, 2, 3, 4, 5]) {
         const counts = countDraws({ distribution, items, count: 500, seed: 1 });
@@ -135,10 +135,10 @@ describe("arguments", () => {
     }
   });
 
-  test("what is wrong is named", () => {
+  test("invalid options are rejected with a message that names them", () => {
     const good = { distribution: "uniform", items: 10, count: 10, seed: 1 };
     expect(() => countDraws({ ...good, distribution: "zipfan" })).toThrow(
-      'unknown distribution "zipfan"; the nearest is "zipfian"',
+      'unknown distribution "zipfan"; did you mean "zipfian"?',
     );
     expect(() => countDraws({ ...good, items: 0 })).toThrow("items must be");
     expect(() => countDraws({ ...good, count: -1 })).toThrow("count must be");
@@ -147,7 +147,7 @@ describe("arguments", () => {
     expect(() => countDraws({ ...good, distribution: "zipfian", theta: 0 })).toThrow("theta");
   });
 
-  test("the laws of this test: zeta as published", () => {
+  test("the reference implementation of zeta matches the published value", () => {
     expect(naiveZeta(1000, 0.99)).toBeCloseTo(7.728953217284729, 12);
   });
 });

@@ -1,5 +1,5 @@
-// What the counts of `countDraws` do not show: ranges that grow, lower bounds, large sizes, and the
-// generators that it has no name for.
+// Covers what the tests of `countDraws` cannot: growing ranges, lower bounds, large sizes, and the
+// generators that `countDraws` does not offer.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -39,7 +39,7 @@ describe("Zipfian", () => {
     expect([...seen].sort((a, b) => a - b)).toEqual([5, 6, 7, 8, 9, 10]);
   });
 
-  test("a range that begins small and grows is never left", () => {
+  test("stays within a range that starts small and grows", () => {
     for (const start of [0, 1, 2, 3]) {
       const zipfian = new Zipfian(new Random(start + 1), new ZipfianShape(start, 0.99));
       for (let count = 1; count < 3000; count++) {
@@ -51,19 +51,22 @@ describe("Zipfian", () => {
 });
 
 describe("TrueZipf", () => {
-  test.each([0.2, 0.99, 1, 1.5, 5])("the exact law with exponent %f", (theta) => {
-    const zipf = new TrueZipf(new Random(3), 200, theta);
-    const counts = countsOf(200, 500_000, () => zipf.next());
-    expect(chiSquareP(counts, zipfLaw(200, theta))).toBeGreaterThan(ALPHA);
-  });
+  test.each([0.2, 0.99, 1, 1.5, 5])(
+    "follows the exact Zipf distribution with exponent %f",
+    (theta) => {
+      const zipf = new TrueZipf(new Random(3), 200, theta);
+      const counts = countsOf(200, 500_000, () => zipf.next());
+      expect(chiSquareP(counts, zipfLaw(200, theta))).toBeGreaterThan(ALPHA);
+    },
+  );
 
-  test("a count that changes changes the law", () => {
+  test("adapts its distribution when the item count changes", () => {
     const zipf = new TrueZipf(new Random(4), 10, 1.1);
     const counts = countsOf(300, 500_000, () => zipf.nextRank(300));
     expect(chiSquareP(counts, zipfLaw(300, 1.1))).toBeGreaterThan(ALPHA);
   });
 
-  test("ranges of 2^50 items cost nothing and are kept", () => {
+  test("handles 2^50 items without precomputation, and stays in range", () => {
     const zipf = new TrueZipf(new Random(5), 2 ** 50, 0.5);
     let max = 0;
     for (let i = 0; i < 10_000; i++) max = Math.max(max, zipf.next());
@@ -71,18 +74,18 @@ describe("TrueZipf", () => {
     expect(max).toBeGreaterThan(2 ** 49);
   });
 
-  test("the exponent must be above 0", () => {
+  test("rejects an exponent of 0", () => {
     expect(() => new TrueZipf(new Random(1), 10, 0)).toThrow(RangeError);
   });
 });
 
 describe("Scrambled", () => {
-  test("YCSB's places of the first ranks: 1001 items, as its core workload makes of 1000", () => {
+  test("has the same hottest items as YCSB, which uses 1001 items for 1000 records", () => {
     const scrambled = new Scrambled(new Random(6), 0, 1001, 0.99);
     const counts = countsOf(1001, 1_000_000, () => scrambled.next());
     const order = counts.map((_, item) => item).sort((a, b) => counts[b]! - counts[a]!);
     expect(order.slice(0, 8)).toEqual([144, 610, 213, 679, 10, 545, 942, 476]);
-    // Measured over ten million draws of the real one.
+    // These frequencies were measured over ten million draws of YCSB's own generator.
     expect(counts[144]! / 1e6).toBeCloseTo(0.03857, 2.9);
     expect(counts[610]! / 1e6).toBeCloseTo(0.01997, 2.9);
     expect(counts[213]! / 1e6).toBeCloseTo(0.01608, 2.9);
@@ -91,7 +94,7 @@ describe("Scrambled", () => {
     expect(Math.abs(mean - 484.87)).toBeLessThan(1);
   });
 
-  test("another exponent starts at once and is more skewed when larger", () => {
+  test("supports other exponents, and is more skewed for a larger one", () => {
     const hottest = (theta: number) => {
       const scrambled = new Scrambled(new Random(7), 0, 100, theta);
       return Math.max(...countsOf(100, 50_000, () => scrambled.next())) / 50_000;
@@ -102,7 +105,7 @@ describe("Scrambled", () => {
 });
 
 describe("Latest", () => {
-  test("follows its basis, and never draws key 0 while there is another", () => {
+  test("follows the last inserted key, and draws key 0 only if it is the only key", () => {
     const basis = { lastValue: 0 };
     const latest = new Latest(basis, new Zipfian(new Random(8), new ZipfianShape(0, 0.99)));
     expect(latest.next()).toBe(0);
@@ -114,7 +117,7 @@ describe("Latest", () => {
 });
 
 describe("Discrete", () => {
-  test("draws by weight, in order, and never what weighs nothing", () => {
+  test("draws in proportion to the weights, and never an entry of weight 0", () => {
     const entries = [
       { value: 0, weight: 3 },
       { value: 1, weight: 0 },
@@ -130,13 +133,14 @@ describe("Discrete", () => {
 describe("HistogramGenerator", () => {
   const text = "BlockSize\t10\n0\t2\n1\t3\n2\t5\n";
 
-  test("YCSB's law, with its two quirks", () => {
+  test("reproduces YCSB's distribution, including its two off-by-one quirks", () => {
     const table = parseHistogram(text);
     expect(table).toEqual({ blockSize: 10, counts: [2, 3, 5] });
     expect(parseHistogram(`${text.replaceAll("\n", "  \r\n")} \n\n`)).toEqual(table);
     const histogram = new HistogramGenerator(new Random(10), table);
     const counts = countsOf(31, 400_000, () => histogram.next());
-    // Draws 0..2 give bucket 0, 3..5 bucket 1, the others the last, with the value of bucket 1.
+    // Draws 0..2 select bucket 0 and draws 3..5 bucket 1. The remaining draws select the last
+    // bucket, for which YCSB returns the same value as for bucket 1.
     const law = new Array<number>(31).fill(0);
     law[10] = 0.3;
     law[20] = 0.3 + 0.4;
@@ -150,12 +154,12 @@ describe("HistogramGenerator", () => {
     ["BlockSize\tx\n0\t1", "line 1"],
     ["BlockSize\t1\n1\t1", "line 2"],
     ["BlockSize\t1\n0\t1\n1\t-1", "line 3"],
-    ["BlockSize\t1\n0\t0", "add up to nothing"],
-  ])("refuses %j", (malformed, message) => {
+    ["BlockSize\t1\n0\t0", "at least one count must be greater than 0"],
+  ])("rejects %j", (malformed, message) => {
     expect(() => parseHistogram(malformed)).toThrow(message);
   });
 
-  test("any text can be drawn from, or is refused", () => {
+  test("fuzzed input is either rejected or yields lengths in range", () => {
     fuzz({
       samples: [Buffer.from(text)],
       refusals: ["WORKLOAD_PROPERTY_VALUE"],
@@ -172,7 +176,7 @@ describe("HistogramGenerator", () => {
 });
 
 describe("Permutation", () => {
-  test.each([1, 2, 3, 4, 5, 16, 17, 1000, 4097])("of %i is one", (items) => {
+  test.each([1, 2, 3, 4, 5, 16, 17, 1000, 4097])("is a bijection on %i items", (items) => {
     const permutation = new Permutation(items);
     const places = new Set(Array.from({ length: items }, (_, i) => permutation.at(i)));
     expect(places.size).toBe(items);
@@ -180,7 +184,7 @@ describe("Permutation", () => {
     expect(Math.min(...places)).toBe(0);
   });
 
-  test("scatters neighbours over the range, also a large one", () => {
+  test("scatters consecutive indices over the range, even a large one", () => {
     for (const items of [100_000, 2 ** 45]) {
       const permutation = new Permutation(items);
       let sum = 0;
@@ -196,7 +200,7 @@ describe("Permutation", () => {
 
 const zeta = (n: number, theta: number): number => new ZipfianShape(n, theta).zetan;
 
-/** zeta(n, 0.99) by naive summation, as the real YCSB adds it up. */
+/** zeta(n, 0.99) by naive summation, which is how YCSB computes it. */
 const PUBLISHED: readonly (readonly [number, number])[] = [
   [1, 1],
   [2, 1.5034777750283594],
@@ -212,17 +216,17 @@ const PUBLISHED: readonly (readonly [number, number])[] = [
 ];
 
 describe("zeta", () => {
-  test.each(PUBLISHED)("zeta(%i, 0.99)", (n, value) => {
+  test.each(PUBLISHED)("zeta(%i, 0.99) matches YCSB's value", (n, value) => {
     // Naive summation of 10^10 terms is itself off by 1e-12.
     expect(Math.abs(zeta(n, 0.99) / value - 1)).toBeLessThan(2e-12);
   });
 
-  test.each([0, 0.3, 0.99, 0.9999])("both ways agree, theta %f", (theta) => {
+  test.each([0, 0.3, 0.99, 0.9999])("agrees with naive summation for theta %f", (theta) => {
     const n = 300_000;
     expect(Math.abs(zeta(n, theta) / naiveZeta(n, theta) - 1)).toBeLessThan(1e-12);
   });
 
-  test("a sum is extended to the same value, in small steps and in a leap", () => {
+  test("gives the same value when extended in small steps or in one large step", () => {
     const shape = new ZipfianShape(1000, 0.99);
     for (let n = 1001; n <= 1100; n++) shape.grow(n);
     expect(shape.zetan).toBe(zeta(1100, 0.99));
@@ -232,11 +236,11 @@ describe("zeta", () => {
 });
 
 describe("ZipfianShape", () => {
-  test("eta of 1000 items as published", () => {
+  test("has the published eta for 1000 items", () => {
     expect(new ZipfianShape(1000, 0.99).eta).toBeCloseTo(0.074806, 6);
   });
 
-  test("growing extends zeta, and leaves the first count in eta, as YCSB does", () => {
+  test("grow() extends zeta but keeps the initial item count in eta, as YCSB does", () => {
     const shape = new ZipfianShape(1000, 0.99);
     shape.grow(1500);
     expect(shape.zetan).toBeCloseTo(naiveZeta(1500, 0.99), 12);

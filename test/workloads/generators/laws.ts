@@ -1,15 +1,19 @@
-// The exact laws of the generators, worked out apart from their code (YCSB's algorithms on paper).
+// The exact distributions of the generators, derived analytically from YCSB's algorithms and
+// independent of the code under test. Each function returns the probability of every item.
 
 import { hashBigInt } from "../ycsb/big-fnv.ts";
 
-/** zeta by plain summation. */
+/** Computes zeta(n, theta) by direct summation. */
 export function naiveZeta(n: number, theta: number): number {
   let sum = 0;
   for (let i = 1; i <= n; i++) sum += 1 / i ** theta;
   return sum;
 }
 
-/** YCSB's Zipfian law: 1/zeta, theta-half/zeta, then differences of the inverse of its power. */
+/**
+ * YCSB's Zipfian distribution. Rank 0 has probability 1/zeta and rank 1 has 0.5^theta/zeta. Later
+ * ranks follow from inverting the generator's power formula.
+ */
 export function ycsbZipfianLaw(
   n: number,
   theta: number,
@@ -23,14 +27,15 @@ export function ycsbZipfianLaw(
   return law;
 }
 
-/** The true Zipf law. */
+/** The exact Zipf distribution. */
 export function zipfLaw(n: number, theta: number): number[] {
   const zetan = naiveZeta(n, theta);
   return Array.from({ length: n }, (_, k) => (k + 1) ** -theta / zetan);
 }
 
 /**
- * YCSB's bare scrambled law: the first ranks hashed one by one, the rest of the mass spread evenly.
+ * YCSB's scrambled Zipfian distribution. The first ranks are hashed to their items one by one, and
+ * the remaining probability is spread evenly.
  */
 export function scrambledLaw(n: number): number[] {
   const ranks = 300_000;
@@ -44,14 +49,15 @@ export function scrambledLaw(n: number): number[] {
   return law;
 }
 
-/** 0.8 of the draws even over the first fifth, the others over the rest. */
+/** The first 20 % of the items share 80 % of the probability; the others share the rest. */
 export function hotspotLaw(n: number): number[] {
   const hot = Math.floor(n * 0.2);
   return Array.from({ length: n }, (_, k) => (k < hot ? 0.8 / hot : 0.2 / (n - hot)));
 }
 
 /**
- * Whole parts of an exponential with 95 % below n * 0.8571428571; the last cell is all from n up.
+ * The integer part of an exponential variable that is below n * 0.8571428571 with probability 95 %.
+ * The last cell covers all values from n up.
  */
 export function exponentialLaw(n: number): number[] {
   const gamma = -Math.log(1 - 0.95) / (n * 0.8571428571);

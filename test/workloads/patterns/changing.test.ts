@@ -10,13 +10,13 @@ const OPERATIONS = 40_000;
 describe("diurnal", () => {
   const operations = take(named("diurnal", { operations: 48_000 }).runClient(0, 1), 48_000);
 
-  /** Writes in each hour of the two days. */
+  /** The number of writes in each hour of the two simulated days. */
   const writes = Array.from({ length: 48 }, (_, hour) => {
     const inHour = operations.slice(hour * 1000, (hour + 1) * 1000);
     return inHour.filter(({ kind }) => kind === OperationKind.update).length;
   });
 
-  /** The part of all writes that falls in each hour, when half are writes so many hours into it. */
+  /** Returns the expected fraction of all writes in each hour, if they peak at hour `midnight`. */
   function daily(midnight: number): number[] {
     const shares = writes.map((_, hour) => {
       const angle = (2 * Math.PI * (hour + 0.5 - midnight)) / 24;
@@ -26,22 +26,22 @@ describe("diurnal", () => {
     return shares.map((share) => share / sum);
   }
 
-  test("diurnal: writes follow the hour, twice in a run, from half to one in twenty", () => {
+  test("writes oscillate between 50 % and 5 %, with two daily cycles per run", () => {
     expect(chiSquareP(writes, daily(0))).toBeGreaterThan(1e-3);
-    // Two hours off are noticed.
+    // The test detects a shift of two hours.
     expect(chiSquareP(writes, daily(2))).toBeLessThan(1e-9);
     expect(writes[0]! / 1000).toBeCloseTo(0.5, 1);
     expect(writes[12]! / 1000).toBeLessThan(0.08);
   });
 
-  test("diurnal: keys are Zipfian all day long", () => {
+  test("keys follow a Zipfian distribution", () => {
     const night = operations.slice(0, 8000).map(({ keyNumber }) => keyNumber);
     expect(chiSquareP(countsOf(night, 1000), ycsbZipfianLaw(1000, 0.99))).toBeGreaterThan(1e-3);
   });
 });
 
 describe("hotspot-shift", () => {
-  // Two clients: each has half of the operations, and sees every shift.
+  // With two clients, each runs half of the operations and sees every shift.
   const workload = named("hotspot-shift", { operations: OPERATIONS, clients: 2 });
   const operations = take(workload.runClient(1, 2), OPERATIONS / 2);
   const stages = Array.from({ length: 10 }, (_, stage) =>
@@ -50,26 +50,26 @@ describe("hotspot-shift", () => {
       1000,
     ),
   );
-  /** 95 % even over the fifty keys from `first` on, the rest over the others. */
+  /** The 50 keys starting at `first` share 95 % of the probability; the others share the rest. */
   const law = (first: number) =>
     Array.from({ length: 1000 }, (_, key) =>
       key >= first && key < first + 50 ? 0.019 : 0.05 / 950,
     );
 
-  test("each tenth of the run has a hot set of its own, beside the one before", () => {
+  test("the hot set moves to the adjacent keys after each tenth of the run", () => {
     stages.forEach((counts, stage) => {
       expect(chiSquareP(counts, law(stage * 50)), `stage ${stage}`).toBeGreaterThan(1e-4);
     });
-    // One that moved too early is noticed.
+    // The test detects a hot set that moved too early.
     expect(chiSquareP(stages[3]!, law(4 * 50))).toBeLessThan(1e-9);
   });
 
-  test("one in twenty writes", () => {
+  test("5 % of the operations are writes", () => {
     const writes = operations.filter(({ kind }) => kind === OperationKind.update).length;
     expect(chiSquareP([writes, operations.length - writes], [0.05, 0.95])).toBeGreaterThan(1e-3);
   });
 
-  test("how often it moves is a property, and the hot set comes round again", () => {
+  test("the shift interval is configurable, and the hot set wraps around", () => {
     const properties = { shiftoperations: "10", hotproportion: "1", hotfraction: "0.25" };
     const keys = take(named("hotspot-shift", { properties, records: 8 }).runClient(0, 1), 50);
     keys.forEach(({ keyNumber }, turn) => {
@@ -78,7 +78,7 @@ describe("hotspot-shift", () => {
   });
 });
 
-test("flash-crowd: one key has nothing, then nine in ten, then nothing again", () => {
+test("flash-crowd: one key's part of the traffic rises from 0 to 90 % and falls again", () => {
   const workload = named("flash-crowd", { operations: OPERATIONS });
   const operations = take(workload.runClient(0, 1), OPERATIONS);
   const partOf = (from: number, to: number) => {
@@ -93,9 +93,10 @@ test("flash-crowd: one key has nothing, then nine in ten, then nothing again", (
   expect(partOf(0.75, 1)).toBeLessThan(0.002);
 });
 
-test("flash-crowd: without an end the crowd comes again every million operations", () => {
+test("flash-crowd: in an unbounded run, the spike recurs every million operations", () => {
   const workload = named("flash-crowd", { operations: 0, clients: 1000 });
-  // A thousandth of the operations each: its turn 400 is operation 400,000.
+  // Each of the 1000 clients runs 1/1000 of the operations, so a client's operation 400 is
+  // operation 400,000 overall.
   const operations = take(workload.runClient(0, 1000), 2000);
   const inCrowd = (from: number) =>
     operations.slice(from, from + 100).filter(({ keyNumber }) => keyNumber === 999).length;

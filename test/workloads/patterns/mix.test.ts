@@ -12,7 +12,7 @@ const CHURN = {
   scanproportion: "5",
 };
 
-test("operations come in the shares that were named", () => {
+test("operations occur in the configured proportions", () => {
   const operations = take(named("mix", { properties: CHURN }).runClient(0, 1), 8000);
   const counts = countsOf(
     operations.map(({ kind }) => kind),
@@ -24,7 +24,7 @@ test("operations come in the shares that were named", () => {
   }
 });
 
-test("inserts are new, deletes take the oldest, and nothing else asks for what is gone", () => {
+test("inserts add new keys, deletes remove the oldest, and the rest use live keys", () => {
   const workload = named("mix", { properties: CHURN });
   const clients = [workload.runClient(0, 2), workload.runClient(1, 2)];
   let [oldest, next] = [0, 1000];
@@ -37,14 +37,14 @@ test("inserts are new, deletes take the oldest, and nothing else asks for what i
   expect(next).toBeGreaterThan(1500);
 });
 
-test("a later run goes on with the records that the earlier one left", () => {
+test("a later run continues from the records that an earlier run left", () => {
   const properties = { insertproportion: "1", inserted: "70", deleted: "30" };
   const operations = take(named("mix", { properties }).runClient(0, 1), 100);
   const inserts = operations.filter(({ kind }) => kind === OperationKind.insert);
   expect(inserts[0]!.keyNumber).toBe(1070);
 });
 
-test("skew 0 asks for all records alike, and latest for the newest most often", () => {
+test("skew 0 is uniform, and the latest distribution favours the newest record", () => {
   const reads = { readproportion: "1", updateproportion: "0" };
   const drawn = (properties: Record<string, string>) => {
     const workload = named("mix", { records: 10, properties: { ...reads, ...properties } });
@@ -60,7 +60,7 @@ test("skew 0 asks for all records alike, and latest for the newest most often", 
   expect(drawn({})[0]).toBeGreaterThan(1000);
 });
 
-test("keys of later inserts lie among the loaded ones, each only once", () => {
+test("inserted keys are unique and interleave with the loaded keys", () => {
   const properties = { insertproportion: "1", readproportion: "0", updateproportion: "0" };
   const workload = named("mix", { properties });
   const loaded = take(workload.loadClient(0, 1), 1000).map(({ key }) => Buffer.from(key));
@@ -72,7 +72,9 @@ test("keys of later inserts lie among the loaded ones, each only once", () => {
   expect(middle).toBeLessThan(600);
 });
 
-test("proportions that are all 0 are refused", () => {
+test("rejects proportions that are all 0", () => {
   const properties = { readproportion: "0", updateproportion: "0" };
-  expect(() => named("mix", { properties })).toThrow("every proportion is 0");
+  expect(() => named("mix", { properties })).toThrow(
+    "at least one proportion must be greater than 0",
+  );
 });

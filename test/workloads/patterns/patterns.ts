@@ -1,4 +1,4 @@
-// Patterns over a thousand records, and how often they choose what.
+// Helpers for the tests of workload patterns, which default to 1000 records.
 
 import { createWorkloadByName, type WorkloadOptions } from "../../../workloads/catalogue.ts";
 import type { Workload } from "../../../workloads/workload.ts";
@@ -8,7 +8,7 @@ export function named(name: string, change: Partial<WorkloadOptions> = {}): Work
   return createWorkloadByName(name, { ...sizes, ...change });
 }
 
-/** How often each of the integers from 0 came; at least `cells` numbers. */
+/** Counts the occurrences of each integer from 0 up. The result has at least `cells` entries. */
 export function countsOf(draws: readonly number[], cells = 0): number[] {
   const counts = new Array<number>(cells).fill(0);
   for (const draw of draws) {

@@ -6,20 +6,21 @@ import { countsOf, named } from "./patterns.ts";
 
 const sizes = (law: string, min = 0, max = 2 ** 30) => createSizeTable("valuesize", law, min, max);
 
-/** The size that the part u of all stay below. */
+/** Returns the u-quantile of the sizes. */
 const quantile = (law: string, u: number) => sizes(law)[Math.floor(u * SIZE_COUNT)]!;
 
-describe("quantiles of the laws", () => {
+describe("size distributions", () => {
   test.each([
     ["1000", 0.3, 1000],
     ["constant:7", 0.9, 7],
     ["uniform:100,199", 0.5, 150],
     ["uniform:100,199", 0.999, 199],
-    // By the normal table: 84.13 % lie below one standard deviation, 2.275 % below minus two.
+    // From the normal table: 84.13 % lie below +1 standard deviation, and 2.275 % below -2.
     ["lognormal:1000,1.5", 0.5, 1000],
     ["lognormal:1000,1.5", 0.841345, 1000 * Math.exp(1.5)],
     ["lognormal:1000,1.5", 0.02275, 1000 * Math.exp(-3)],
-    // Solved on paper for 1 - u = 1/2 and 1/1024: 214.476 (2^k - 1) / k, and with 1024^k.
+    // Solved analytically for 1 - u = 1/2 and 1/1024: 214.476 (2^k - 1) / k and 214.476 (1024^k -
+    // 1) / k.
     ["pareto:214.476,0.348238", 0.5, 168.1],
     ["pareto:214.476,0.348238", 1023 / 1024, 6268],
     ["extreme:30.7984,8.20449,0.078688", 0.5, 33.85],
@@ -27,11 +28,11 @@ describe("quantiles of the laws", () => {
     ["histogram:10=1,500=2,90=1", 0.2, 10],
     ["histogram:10=1,500=2,90=1", 0.4, 90],
     ["histogram:10=1,500=2,90=1", 0.6, 500],
-  ])("%s: %d of all sizes are below %d", (law, u, size) => {
+  ])("%s: the %d quantile is about %d", (law, u, size) => {
     expect(Math.abs(quantile(law, u) / size - 1)).toBeLessThan(0.02);
   });
 
-  test("zipfian has its smallest size as often as YCSB's first rank", () => {
+  test("zipfian gives its smallest size the probability of YCSB's first rank", () => {
     const counts = countsOf([...sizes("zipfian:50,149")]);
     const zeta = Array.from({ length: 100 }, (_, i) => (i + 1) ** -0.99).reduce((a, b) => a + b);
     expect(counts[50]! / SIZE_COUNT).toBeCloseTo(1 / zeta, 3);
@@ -39,29 +40,29 @@ describe("quantiles of the laws", () => {
     expect(counts.length).toBe(150);
   });
 
-  test("sizes are cut where a store would refuse them", () => {
+  test("sizes are clamped to the given limits", () => {
     const cut = sizes("uniform:0,100", 8, 50);
     expect([cut[0], cut.at(-1)]).toEqual([8, 50]);
   });
 });
 
 test.each([
-  ["lognormal:1000", "does not fit lognormal:MEDIAN,SIGMA"],
-  ["uniform:9,8", "does not fit uniform:MIN,MAX"],
-  ["pareto:1,-2", "does not fit pareto:SIGMA,K"],
-  ["", "does not fit constant:BYTES"],
-  ["zipfain:1,2", 'the nearest is "zipfian"'],
+  ["lognormal:1000", "is not valid for lognormal:MEDIAN,SIGMA"],
+  ["uniform:9,8", "is not valid for uniform:MIN,MAX"],
+  ["pareto:1,-2", "is not valid for pareto:SIGMA,K"],
+  ["", "is not valid for constant:BYTES"],
+  ["zipfain:1,2", 'did you mean "zipfian"?'],
   ["histogram:10", "is not of the form histogram:BYTES=WEIGHT,..."],
   ["histogram:10=0", "is not of the form histogram:BYTES=WEIGHT,..."],
-])("%s is refused", (law, message) => {
+])("rejects the size distribution %s", (law, message) => {
   expect(() => sizes(law)).toThrow(message);
 });
 
-describe("in a workload", () => {
+describe("size distributions in a workload", () => {
   const properties = { valuesize: "histogram:0=1,20=1,300=2", keysize: "histogram:8=1,30=3" };
   const workload = named("write-read", { properties, records: 4000 });
 
-  test("values have the sizes of the law", () => {
+  test("value sizes follow the distribution", () => {
     const written = take(workload.loadClient(0, 1), 4000).map(({ value }) => value.length);
     const counts = countsOf(written, 301);
     expect(chiSquareP([counts[0]!, counts[20]!, counts[300]!], [0.25, 0.25, 0.5])).toBeGreaterThan(
@@ -71,7 +72,7 @@ describe("in a workload", () => {
     expect(workload.recordBytesMax).toBe(300);
   });
 
-  test("a key has one size, by the law, whoever writes it", () => {
+  test("key sizes follow the distribution, and a key has the same size for all clients", () => {
     const loaded = new Map(
       take(workload.loadClient(0, 1), 4000).map(({ keyNumber, key }) => [keyNumber, text(key)]),
     );

@@ -5,7 +5,7 @@ import { take } from "../operation.ts";
 import { countsOf, named } from "./patterns.ts";
 
 describe("queue", () => {
-  test("several clients are one queue: each message goes in once, and out once after it", () => {
+  test("clients share one queue: each message is inserted once, then deleted once", () => {
     const workload = named("queue");
     const there = new Set(Array.from({ length: 1000 }, (_, message) => message));
     const gone = new Set<number>();
@@ -20,13 +20,13 @@ describe("queue", () => {
         }
       }
     }
-    // What is gone lies before what is there: clients are at most a few hundred messages apart.
+    // Deleted messages precede queued ones, except that clients may be a few hundred apart.
     const last = Math.max(...gone);
     expect([...there].filter((message) => message < last).length).toBeLessThan(1000);
     expect(last).toBeGreaterThan(2500);
   });
 
-  test("a fifth are scans, which begin a hundred messages before the first one", () => {
+  test("20 % of operations are scans, which start 100 messages before the head", () => {
     const operations = take(named("queue").runClient(0, 1), 8000);
     const counts = countsOf(
       operations.map(({ kind }) => kind),
@@ -43,7 +43,7 @@ describe("queue", () => {
     }
   });
 
-  test("keys sort as messages do; without scans any store can take part", () => {
+  test("keys sort in message order, and peekproportion=0 removes the scans", () => {
     const properties = { peekproportion: "0" };
     const workload = named("queue", { properties, records: 1 });
     expect(workload.kinds).toEqual([OperationKind.insert, OperationKind.delete]);
@@ -57,7 +57,7 @@ describe("queue", () => {
 const STEP = 2 ** 32;
 
 describe("time-series", () => {
-  // 168 points in 16 series: half of them have ten, half eleven.
+  // With 168 points in 16 series, half of the series have ten points and half have eleven.
   const workload = named("time-series", { records: 168, properties: { series: "16" } });
   const points = new Array<number>(16).fill(0);
   const scans: { readonly behind: number; readonly length: number; readonly points: number }[] = [];
@@ -65,7 +65,7 @@ describe("time-series", () => {
     points[Math.floor(keyNumber / STEP)]!++;
   }
 
-  test("every series grows by one point after the other, fed by one client", () => {
+  test("each series is appended to in order, by a single client", () => {
     for (let client = 0; client < 8; client++) {
       for (const operation of take(workload.runClient(client, 8), 2500)) {
         const series = Math.floor(operation.keyNumber / STEP);
@@ -83,9 +83,9 @@ describe("time-series", () => {
     expect(Math.max(...points) / Math.min(...points)).toBeLessThan(1.15);
   });
 
-  test("queries have up to a hundred points, and 85 % of them end at the last one", () => {
+  test("scans read up to 100 points, and 85 % of them end at the latest point", () => {
     expect(chiSquareP([scans.length, 20_000 - scans.length], [0.1, 0.9])).toBeGreaterThan(1e-3);
-    // Where there are so many points that hardly any old range ends at the last by chance.
+    // Use only long series, in which a historical range rarely ends at the latest point by chance.
     const old = scans.filter((scan) => scan.points > 400);
     const recent = old.filter(({ behind }) => behind === 0).length;
     expect(chiSquareP([recent, old.length - recent], [0.85, 0.15])).toBeGreaterThan(1e-3);
@@ -94,16 +94,18 @@ describe("time-series", () => {
     expect(Math.min(...scans.map(({ behind }) => behind))).toBe(0);
   });
 
-  test("series without a point get one before they are queried; too few series are refused", () => {
+  test("writes to an empty series first, and rejects fewer series than clients", () => {
     const [first] = take(named("time-series", { records: 1 }).runClient(3, 8), 1);
     expect(first!.kind).toBe(OperationKind.insert);
-    expect(() => named("time-series", { properties: { series: "7" } })).toThrow("8 clients need");
+    expect(() => named("time-series", { properties: { series: "7" } })).toThrow(
+      "8 clients require at least 8 series",
+    );
   });
 });
 
 const MIB = 1024 * 1024;
 
-test("large-values: as many bytes as were asked for, in values of 1 to 16 MiB", () => {
+test("large-values: writes the requested total bytes in values of 1 to 16 MiB", () => {
   const asked = { records: 400_000, operations: 200_000, valueBytes: 1000 };
   const workload = named("large-values", asked);
   const sizes: number[] = [];
@@ -114,20 +116,20 @@ test("large-values: as many bytes as were asked for, in values of 1 to 16 MiB", 
   expect(bytes / 400e6).toBeLessThan(1.25);
   expect(Math.min(...sizes)).toBeGreaterThanOrEqual(MIB);
   expect(Math.max(...sizes)).toBeLessThanOrEqual(16 * MIB);
-  // The median of the law: MIB (1 - (1 - 16^-1.1) / 2)^(-1 / 1.1).
+  // The median of the distribution is MIB (1 - (1 - 16^-1.1) / 2)^(-1 / 1.1).
   const below = sizes.filter((size) => size < 1.81 * MIB).length / sizes.length;
   expect(below).toBeCloseTo(0.5, 0.7);
   expect(workload.operationCount / workload.recordCount).toBeCloseTo(0.5, 1);
 });
 
-test("large-values: other sizes can be given, and small ones are as many as were asked for", () => {
+test("large-values: with a small valuesize, keeps the requested counts", () => {
   const workload = named("large-values", { properties: { valuesize: "10" } });
   expect([workload.recordCount, workload.operationCount]).toEqual([1000, 1000]);
 });
 
 const DRAWS = 40_000;
 
-/** For each read, how many writes of the client came after the one that it reads back. */
+/** Returns, for each read, how many writes the client made after the write that it reads. */
 function writesBack(operations: readonly Operation[]): number[] {
   const written: number[] = [];
   const backs: number[] = [];
@@ -138,13 +140,13 @@ function writesBack(operations: readonly Operation[]): number[] {
   return backs;
 }
 
-/** P(b) for a mean, over the first `cells` values; the last has the rest. */
+/** Returns a geometric distribution with the given mean. The last cell covers the tail. */
 function geometricLaw(mean: number, cells: number): number[] {
   const q = mean / (1 + mean);
   return Array.from({ length: cells }, (_, b) => (b < cells - 1 ? (1 - q) * q ** b : q ** b));
 }
 
-/** The chance of so many writes back if the mean were this. */
+/** Returns the p-value of the hypothesis that the distances are geometric with this mean. */
 function pOfMean(backs: readonly number[], mean: number): number {
   const cells = 12;
   return chiSquareP(
@@ -154,7 +156,7 @@ function pOfMean(backs: readonly number[], mean: number): number {
 }
 
 describe("write-read", () => {
-  test("every key belongs to one client, who writes it in turn, and all keys are written", () => {
+  test("each key is written and read by one client, and all keys are written", () => {
     const workload = named("write-read", { records: 1003 });
     const writers = new Map<number, number>();
     for (let client = 0; client < 8; client++) {
@@ -169,16 +171,16 @@ describe("write-read", () => {
     );
   });
 
-  test("half are writes, and reads go back by the geometric law", () => {
+  test("half of the operations are writes, and read distances are geometric", () => {
     const operations = take(named("write-read").runClient(3, 8), DRAWS);
     const backs = writesBack(operations);
     expect(chiSquareP([backs.length, DRAWS - backs.length], [0.5, 0.5])).toBeGreaterThan(1e-3);
     expect(pOfMean(backs, 1)).toBeGreaterThan(1e-3);
-    // A law that is slightly off is noticed.
+    // The test detects a mean that is slightly off.
     expect(pOfMean(backs, 1.1)).toBeLessThan(1e-6);
   });
 
-  test("both shares are properties", () => {
+  test("the write proportion and the mean read distance are configurable", () => {
     const properties = { writeproportion: "0.2", writesback: "4" };
     const operations = take(named("write-read", { properties }).runClient(0, 8), DRAWS);
     const backs = writesBack(operations);
@@ -191,12 +193,12 @@ describe("write-read", () => {
     expect(new Set(writesBack(last))).toEqual(new Set([0]));
   });
 
-  test("over data centres a read is of the keys of any client in a group, one of each", () => {
+  test("with data centres, clients form groups (one per centre) that read each other", () => {
     const workload = named("write-read", { records: 1000, clients: 8, centres: 3 });
     const clients = Array.from({ length: 8 }, (_, i) => workload.runClient(i, 8));
     const readOf = new Set<string>();
     const lastWritten = new Map<number, number>();
-    // All take turns, as they do in a closed loop.
+    // The clients run round-robin, as they do in a closed loop.
     for (let turn = 0; turn < 600; turn++) {
       clients.forEach((client, reader) => {
         const [{ kind, keyNumber }] = take(client, 1) as [Operation];
@@ -206,7 +208,7 @@ describe("write-read", () => {
           lastWritten.set(keyNumber, turn);
         } else {
           readOf.add(`${reader} of ${writer}`);
-          // It was written, and lately: none in the round before.
+          // The key was written recently: within the current pass over the client's 125 keys.
           expect(turn - lastWritten.get(keyNumber)!).toBeLessThan(125);
         }
       });
@@ -216,9 +218,11 @@ describe("write-read", () => {
     expect([...readOf].sort()).toEqual(pairs.sort());
   });
 
-  test("one key for each client is enough, and fewer are refused", () => {
+  test("requires at least one key per client", () => {
     const operations = take(named("write-read", { records: 8 }).runClient(5, 8), 100);
     expect(new Set(operations.map(({ keyNumber }) => keyNumber))).toEqual(new Set([5]));
-    expect(() => named("write-read", { records: 7 })).toThrow("8 clients need as many records");
+    expect(() => named("write-read", { records: 7 })).toThrow(
+      "8 clients require at least 8 records",
+    );
   });
 });

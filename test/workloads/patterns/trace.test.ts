@@ -19,7 +19,7 @@ const traced = (lines: readonly string[], end = "\n", more = {}): Workload =>
     ...more,
   });
 
-/** What the next operations say, in the words of the trace. */
+/** Returns a client's next operations, formatted as trace lines. */
 function asked(workload: Workload, count: number, client = 0, clients = 1): string[] {
   return take(workload.runClient(client, clients), count).map((operation) => {
     const { kind, key, value, scanLength } = operation;
@@ -34,13 +34,13 @@ const ANSWERS = [
 ];
 
 describe("a trace", () => {
-  test("is replayed in its order, and then again", () => {
+  test("is replayed in order, and wraps around at its end", () => {
     expect(asked(traced(LINES), 11)).toEqual([...ANSWERS, "get,apple,0", "set,pear,0"]);
     expect(asked(traced(LINES, "\r\n"), 9)).toEqual(ANSWERS);
     expect(asked(traced([...LINES, ""]), 9)).toEqual(ANSWERS);
   });
 
-  test("may be a table with a header, in any order, and may say put", () => {
+  test("may have a header with columns in any order, and may use put for set", () => {
     const lines = [
       "time;size;key;operation",
       "1;3.0;apple;get",
@@ -65,26 +65,28 @@ describe("a trace", () => {
     expect(asked(traced([head, row]), 1)).toEqual(["set,pear,5"]);
   });
 
-  test("repeats an operation as often as op_count says", () => {
+  test("repeats an operation op_count times", () => {
     const lines = ["key,op,size,op_count,key_size", "fig,GET_LEASE,0,2,3", "pear,SET,5,1.0,4"];
     const workload = traced(lines);
     expect(workload.operationCount).toBe(3);
     expect(asked(workload, 3)).toEqual(["get,fig,0", "get,fig,0", "set,pear,5"]);
     const none = [lines[0]!, "fig,GET,0,0,3"];
-    expect(() => traced(none)).toThrow('line 2: op_count "0" is not a number of operations');
+    expect(() => traced(none)).toThrow('line 2: op_count must be a positive integer, got "0"');
     const many = [lines[0]!, "fig,GET,0,20000001,3"];
-    expect(() => traced(many)).toThrow("line 2: a trace has at most 20000000 operations");
+    expect(() => traced(many)).toThrow(
+      "line 2: the trace exceeds the limit of 20000000 operations",
+    );
   });
 
-  test("is dealt out to several clients in turn", () => {
+  test("is distributed round-robin among the clients", () => {
     const parts = [0, 1, 2].map((client) => asked(traced(LINES), 3, client, 3));
     expect([0, 1, 2].flatMap((turn) => parts.map((part) => part[turn]))).toEqual(ANSWERS);
   });
 
-  test("loads what it expects to be there, in the first size that is known", () => {
+  test("preloads the keys that it expects to exist, with their first known size", () => {
     const workload = traced(LINES, "\n", { valueBytes: 33, clients: 1 });
     const loaded = take(workload.loadClient(0, 1), workload.recordCount);
-    // Pear and plum are written before anything else happens to them; key a has no known size.
+    // "pear" and "plum" are written before they are read. Key "a" has no known size.
     expect(loaded.map(({ key, value }) => `${text(key)} ${value.length}`)).toEqual([
       ...["apple 12", "a 33", "fig 300"],
     ]);
@@ -93,20 +95,20 @@ describe("a trace", () => {
     expect(workload.kinds).toEqual([read, update, insert, scan, OperationKind.delete]);
   });
 
-  test("has records of the sizes that it tells, whatever is asked for the others", () => {
+  test("uses its own value sizes, and valueBytes only where a size is unknown", () => {
     const more = { valueBytes: 1000 };
     expect(traced(["set,a,10", "get,b,20"], "\n", more).recordBytesMax).toBe(20);
     expect(traced(["set,a,10", "get,b,"], "\n", more).recordBytesMax).toBe(1000);
     expect(traced(["add,a,10", "get,a,"], "\n", more).recordBytesMax).toBe(10);
   });
 
-  test("has as many operations as it has, or fewer", () => {
+  test("caps the operation count at its own length", () => {
     expect(traced(LINES).operationCount).toBe(9);
     expect(traced(LINES, "\n", { operations: 4 }).operationCount).toBe(4);
     expect(traced(LINES, "\n", { operations: 1000 }).operationCount).toBe(9);
   });
 
-  test("values of one size differ from each other", () => {
+  test("writes different values even if their size is the same", () => {
     const written = take(traced(["set,a,40"]).runClient(0, 1), 1000).map(({ value }) =>
       text(value),
     );
@@ -135,19 +137,21 @@ describe("a cache trace", () => {
     ["a key that is never stored", ["get,a,0", "get,a,0.0"], ["miss", "miss"]],
     ["a miss that is filled", ["get,a,0", "set,a,9", "get,a,9"], ["miss", 9]],
     ["an evicted key", ["get,a,7", "get,a,0", "set,a,7", "get,a,0"], [7, "miss", "miss"]],
-    ["a fill that was not recorded", ["get,é,0", "get,é,7"], ["miss", 7]],
+    ["a cache fill that is missing from the trace", ["get,é,0", "get,é,7"], ["miss", 7]],
     ["an empty value", ["set,a,0", "get,a,0", "delete,a,0", "get,a,0"], [0, "miss"]],
     ["a hit of unknown size", ["get,a,", "get,b,0"], [33, "miss"]],
-  ])("has its own hits and misses in every lap: %s", (_, lines, results) => {
+  ])("reproduces its hits and misses in every pass: %s", (_, lines, results) => {
     const workload = traced(lines, "\n", { valueBytes: 33, clients: 1 });
     expect(replay(workload, 2)).toEqual([...results, ...results]);
   });
 
-  test("says how many hits become misses because their key was deleted", () => {
+  test("reports how many hits become misses because their key was deleted", () => {
     const trace = new OperationTrace(
       Buffer.from("set,a,5\ndel,a,\nget,a,5\nget,a,\nset,a,5\nget,a,5"),
     );
-    expect(trace.notes).toEqual([expect.stringMatching(/follows their key's delete \(1 of them/)]);
+    expect(trace.notes).toEqual([
+      expect.stringMatching(/deleted and not written again \(1 of them/),
+    ]);
   });
 
   test("does not load keys that are only written, deleted or missed", () => {
@@ -156,7 +160,7 @@ describe("a cache trace", () => {
     expect(traced(["delete,c,5"]).recordCount).toBe(1);
   });
 
-  test("loads a key that is written and then found only where the get may overtake", () => {
+  test("preloads a key that is set and then read only if clients may reorder the two", () => {
     const lines = ["set,a,5", "get,a,5", "set,b,5", "get,b,0"];
     expect([1, 2].map((clients) => traced(lines, "\n", { clients }).recordCount)).toEqual([0, 1]);
   });
@@ -167,8 +171,10 @@ describe("a cache trace", () => {
     const lengths = take(workload.runClient(0, 1), 6).map(({ key }) => key.length);
     expect(lengths).toEqual([8, 8, 8, 8, 4, 8]);
     expect(replay(workload)).toEqual([5, 6, 7, "miss"]);
-    expect(() => traced(["key,op,size,key_size", "1,GET,5,x"])).toThrow('line 2: key_size "x"');
-    expect(() => traced(["key,op,size,key_size", "1,GET,5,70000"])).toThrow("not 70000");
+    expect(() => traced(["key,op,size,key_size", "1,GET,5,x"])).toThrow(
+      'line 2: key_size must be a number of bytes, got "x"',
+    );
+    expect(() => traced(["key,op,size,key_size", "1,GET,5,70000"])).toThrow("got 70000");
   });
 
   test.each([
@@ -182,44 +188,47 @@ describe("a cache trace", () => {
     ],
     ["Meta's columns without a header", ["pear,GET,5,1,4"], []],
     ["Twitter's columns", ["0,pear,4,5,17,get,0"], ["timestamp", "client_id", "ttl"]],
-  ])("may have %s, and names what it ignores", (_, lines, ignored) => {
+  ])("may have %s, and lists the ignored columns", (_, lines, ignored) => {
     expect(new OperationTrace(Buffer.from(lines.join("\n"))).ignoredColumns).toEqual(ignored);
     expect(replay(traced(lines))).toEqual([5]);
   });
 
-  test.each(["OK\n", "", "+OK\r\n+"])("of Redis MONITOR is refused by that name: %j", (start) => {
-    const line = '1712345678.000042 [3 unix:/run/redis.sock] "get" "a,b"';
-    expect(() => traced([start + line])).toThrow("the output of Redis MONITOR");
-  });
+  test.each(["OK\n", "", "+OK\r\n+"])(
+    "in Redis MONITOR format is rejected with a specific message: %j",
+    (start) => {
+      const line = '1712345678.000042 [3 unix:/run/redis.sock] "get" "a,b"';
+      expect(() => traced([start + line])).toThrow("the output of Redis MONITOR");
+    },
+  );
 });
 
-describe("lines that are none are refused by their number", () => {
+describe("an invalid trace is rejected, with the line number if there is one", () => {
   test.each([
-    ["get,a", "line 3: 2 values where 3 belong"],
-    ["get,a,b,2", 'line 3: "b" is not a size in bytes'],
-    ["gte,a,1", 'line 3: unknown operation "gte"; the nearest is "get"'],
+    ["get,a", "line 3: expected 3 columns, got 2 values"],
+    ["get,a,b,2", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got "b"`],
+    ["gte,a,1", 'line 3: unknown operation "gte"; did you mean "get"?'],
     ["constructor,a,1", "unknown operation"],
-    ["incr,a,1", "line 3: incr changes a value, and the size that it then has is missing"],
-    ["set,a,", 'line 3: "" is not a size in bytes'],
-    ["set,a,-1", 'line 3: "-1" is not a size in bytes'],
-    ["scan,a,0", 'line 3: "0" is not a number of records'],
-    ["get,,1", "line 3: a key has 1 to 65534 bytes, not 0"],
+    ["incr,a,1", "line 3: cannot replay incr, because the size of the resulting value is unknown"],
+    ["set,a,", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got ""`],
+    ["set,a,-1", `line 3: expected a size in bytes from 0 to ${2 ** 30}, got "-1"`],
+    ["scan,a,0", 'line 3: expected a record count of at least 1, got "0"'],
+    ["get,,1", "line 3: a key must be 1 to 65534 bytes long, got 0"],
   ])("%s", (line, message) => {
     expect(() => traced(["get,a,1", "get,b,1", line, "get,c,1"])).toThrow(message);
   });
 
   test("a header without one of the columns", () => {
     const lines = ["time,method,key", "1,get,a"];
-    expect(() => traced(lines)).toThrow("line 1: column size is missing in the header");
+    expect(() => traced(lines)).toThrow("line 1: column size is missing from the header");
   });
 
-  test("an empty file, and none", () => {
-    expect(() => traced([])).toThrow("trace: it has no lines");
-    expect(() => named("trace")).toThrow("trace: no file was given");
+  test("an empty file, or no file at all", () => {
+    expect(() => traced([])).toThrow("trace: the file contains no operations");
+    expect(() => named("trace")).toThrow("trace: no trace file was specified");
   });
 });
 
-test("any text is a trace that can be replayed, or refused", () => {
+test("fuzzed input is either rejected or yields a replayable trace", () => {
   const table = "time;size;key;operation\n1;0.0;apple;get\n2;5;pear;PUT\n\n3;7;fig;scan\n";
   fuzz({
     samples: [Buffer.from(LINES.join("\n")), Buffer.from(table)],
@@ -240,10 +249,10 @@ test("any text is a trace that can be replayed, or refused", () => {
 });
 
 const SEED = 5;
-// More than a Map of JavaScript holds; every night.
+// The nightly run uses more keys than a JavaScript Map can hold.
 const AMOUNT = process.env.RINGBENCH_NIGHTLY === "1" ? 2 ** 24 + 1 : 100_000;
 
-test("keys are numbered as a Map would number them, and are copied back", () => {
+test("the key table numbers keys in order of first use, and returns their bytes", () => {
   const random = new Random(SEED);
   const { table } = new OperationTrace(Buffer.from("get,first,1\n"));
   const numbers = new Map([["first", 0]]);
@@ -260,7 +269,7 @@ test("keys are numbered as a Map would number them, and are copied back", () => 
   }
 });
 
-test(`${AMOUNT} keys fit into it`, () => {
+test(`the key table holds ${AMOUNT} keys`, () => {
   const { table } = new OperationTrace(Buffer.from("get,key0,1\n"));
   for (let i = 0; i < AMOUNT; i++) table.intern(`key${i}`);
   expect(table.count).toBe(AMOUNT);

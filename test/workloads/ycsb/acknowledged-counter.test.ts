@@ -3,11 +3,11 @@ import { WorkloadError } from "../../../workloads/errors.ts";
 import { Random } from "../../../workloads/random.ts";
 import { AcknowledgedCounter } from "../../../workloads/ycsb/request-keys.ts";
 
-/** How far an acknowledged number may be ahead of the oldest that is not. */
+/** The maximum distance between an acknowledged number and the oldest unacknowledged one. */
 const WINDOW = 2 ** 20;
 
 describe("AcknowledgedCounter", () => {
-  test("the last value follows the contiguous prefix, whatever the order", () => {
+  test("lastValue is the end of the acknowledged prefix, in any acknowledgement order", () => {
     const counter = new AcknowledgedCounter(10);
     expect(counter.lastValue).toBe(9);
     expect([counter.next(), counter.next(), counter.next()]).toEqual([10, 11, 12]);
@@ -20,7 +20,7 @@ describe("AcknowledgedCounter", () => {
     expect(counter.lastValue).toBe(12);
   });
 
-  test("across 2^31, three windows of numbers, a thousand pending in random order", () => {
+  test("stays correct across 2^31 and three windows, with 1000 out-of-order numbers", () => {
     const seed = 11;
     const random = new Random(seed);
     const start = 2 ** 31 - 1 - 1000;
@@ -41,18 +41,18 @@ describe("AcknowledgedCounter", () => {
       counter.acknowledge(acknowledged);
       while (!outstanding.has(oldest) && oldest <= value) oldest++;
       if (counter.lastValue !== oldest - 1) {
-        expect.fail(`seed ${seed}, step ${i}: ${counter.lastValue}, not ${oldest - 1}`);
+        expect.fail(`seed ${seed}, step ${i}: got ${counter.lastValue}, expected ${oldest - 1}`);
       }
     }
   });
 
-  test("a full window is a typed error that changes nothing", () => {
+  test("a full window throws WORKLOAD_WINDOW_FULL and leaves the counter unchanged", () => {
     const counter = new AcknowledgedCounter(0);
     for (let i = 0; i <= WINDOW; i++) counter.next();
     for (let i = 1; i < WINDOW; i++) counter.acknowledge(i);
     try {
       counter.acknowledge(WINDOW);
-      expect.fail("the window took one too many");
+      expect.fail("a number beyond the window was accepted");
     } catch (error) {
       expect(error).toBeInstanceOf(WorkloadError);
       expect((error as WorkloadError).code).toBe("WORKLOAD_WINDOW_FULL");
@@ -64,7 +64,7 @@ describe("AcknowledgedCounter", () => {
     expect(counter.lastValue).toBe(WINDOW);
   });
 
-  test("what was loaded counts as acknowledged; what was not handed out cannot be", () => {
+  test("treats loaded numbers as acknowledged, and rejects numbers it has not issued", () => {
     const counter = new AcknowledgedCounter(100);
     counter.acknowledge(3);
     expect(counter.lastValue).toBe(99);

@@ -1,8 +1,11 @@
-// FNV-1a-64 as its definition reads, in BigInt, to judge the fast one.
+// A reference implementation of FNV-1a-64 with BigInt, used to check the optimised one.
 
 const MASK = (1n << 64n) - 1n;
 
-/** |FNV-1a-64| of the eight octets, least significant first; -2^63 stays as it is. */
+/**
+ * Returns the absolute value of the signed FNV-1a-64 hash of the number's eight little-endian
+ * bytes. As with Java's Math.abs, -2^63 is returned unchanged.
+ */
 export function hashBigInt(number: bigint): bigint {
   let hash = 0xcbf29ce484222325n;
   for (let i = 0n; i < 8n; i++) {

@@ -12,10 +12,10 @@ function failure(...overrides: string[]): WorkloadError {
     expect(error).toBeInstanceOf(WorkloadError);
     return error as WorkloadError;
   }
-  return expect.fail(`${overrides.join(" ")} was taken`);
+  return expect.fail(`${overrides.join(" ")} was accepted`);
 }
 
-/** YCSB's defaults, from its documentation, apart from the table. */
+/** YCSB's defaults, taken from its documentation and independent of PROPERTY_TABLE. */
 const YCSB_DEFAULTS: Readonly<Record<string, string>> = {
   operationcount: "0",
   insertstart: "0",
@@ -53,8 +53,8 @@ const YCSB_DEFAULTS: Readonly<Record<string, string>> = {
   "hdrhistogram.output.path": "",
 };
 
-describe("values in force", () => {
-  test("YCSB's defaults", () => {
+describe("effective property values", () => {
+  test("default to those of YCSB", () => {
     const { inForce, warnings } = resolveProperties([], BASE);
     expect(inForce).toMatchObject(YCSB_DEFAULTS);
     expect(inForce.recordcount).toBe("1000");
@@ -65,7 +65,7 @@ describe("values in force", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("every name is taken at its default, and some are refused otherwise, with a reason", () => {
+  test("accept every default, and reject other values of unsupported properties", () => {
     for (const name of Object.keys(PROPERTY_TABLE) as PropertyName[]) {
       const spec = PROPERTY_TABLE[name];
       if (spec.default !== undefined) resolveProperties([], [...BASE, `${name}=${spec.default}`]);
@@ -78,13 +78,13 @@ describe("values in force", () => {
     }
   });
 
-  test("recordcount 0 is YCSB's 2^31 - 1, and said so", () => {
+  test("use YCSB's 2^31 - 1 records if recordcount is not set, with a warning", () => {
     const { core, warnings } = resolveProperties([""]);
     expect(core.recordCount).toBe(2 ** 31 - 1);
     expect(warnings[0]).toContain("recordcount");
   });
 
-  test("classes by the names that older versions and go-ycsb give them", () => {
+  test("accept the class names of older YCSB versions and of go-ycsb", () => {
     const exporter = "com.yahoo.ycsb.measurements.exporter.JSONMeasurementsExporter";
     for (const workload of ["com.yahoo.ycsb.workloads.CoreWorkload", "core"]) {
       const { client } = resolveProperties([`workload=${workload}`], [`exporter=${exporter}`]);
@@ -92,7 +92,7 @@ describe("values in force", () => {
     }
   });
 
-  test("what the client needs", () => {
+  test("include the settings of the client", () => {
     const { client } = resolveProperties(
       ["threadcount=8\ntarget=5000\nhdrhistogram.percentiles=50, 99.9\nstatus=true"],
       [
@@ -122,22 +122,22 @@ describe("values in force", () => {
     });
   });
 
-  test("traps of YCSB are said aloud", () => {
+  test("come with warnings about YCSB's surprising behaviours", () => {
     const warned = (...overrides: string[]) =>
       resolveProperties([], [...BASE, ...overrides]).warnings.join("\n");
     expect(warned("readproportion=1")).toContain("updateproportion is not set");
     expect(warned("readproportion=1", "updateproportion=0")).toBe("");
-    expect(warned("insertorder=random")).toContain("takes it as ordered");
+    expect(warned("insertorder=random")).toContain("treating it as ordered");
     const zipf = ["requestdistribution=zipfian", "ringbench.zipfian.theta=1.2"];
-    expect(warned(...zipf)).toContain("true Zipf");
+    expect(warned(...zipf)).toContain("exact Zipf");
   });
 });
 
-describe("refusals", () => {
-  test("an unknown name, with the nearest", () => {
+describe("invalid properties are rejected", () => {
+  test("an unknown name, with a suggestion", () => {
     const error = failure("recrodcount=5");
     expect(error.code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
-    expect(error.message).toBe('unknown property "recrodcount"; the nearest is "recordcount"');
+    expect(error.message).toBe('unknown property "recrodcount"; did you mean "recordcount"?');
     expect(failure("ringbench.sed=5").message).toContain('"ringbench.seed"');
     expect(failure("toString=1").code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
   });
@@ -192,13 +192,13 @@ describe("refusals", () => {
     [["ringbench.truezipf=true"], "ringbench.truezipf"],
     [["ringbench.zipfian.theta=0.5"], "ringbench.zipfian.theta"],
     [["fieldlength=2000000000"], "fieldlength"],
-  ])("%j do not go together", (overrides, property) => {
+  ])("the invalid combination %j", (overrides, property) => {
     const error = failure(...overrides);
     expect(error.code).toBe("WORKLOAD_PROPERTY_VALUE");
     expect(error.property).toBe(property);
   });
 
-  test("a minimum field length that no distribution uses is no error", () => {
+  test("but minfieldlength is not checked if the distribution does not use it", () => {
     expect(resolveProperties([], [...BASE, "minfieldlength=200"]).core.fieldLengthBytes).toBe(100);
   });
 });

@@ -1,4 +1,4 @@
-// Which keys the core workload asks for: its laws against those of YCSB.
+// Compares the key distributions of the core workload with those of YCSB.
 
 import { describe, expect, test } from "vitest";
 import { OperationKind } from "../../../workloads/workload.ts";
@@ -21,11 +21,11 @@ function keyCounts(workload: CoreWorkload, draws: number, cells: number): number
   return counts;
 }
 
-describe("which keys are asked for", () => {
+describe("request distributions", () => {
   const READS = ["readproportion=1", "updateproportion=0"];
   const N = 1000;
 
-  test("zipfian is scrambled over one key more than there are, and that one is never asked", () => {
+  test("zipfian scrambles over N + 1 keys as YCSB does, but never requests key N", () => {
     const workload = core(...READS, "requestdistribution=zipfian");
     const counts = keyCounts(workload, 300_000, N + 1);
     expect(counts[N]).toBe(0);
@@ -34,7 +34,7 @@ describe("which keys are asked for", () => {
     expect(counts[144]! / 300_000).toBeCloseTo(0.03857, 2.5);
   });
 
-  test("the popular keys of zipfian stay popular while the range grows", () => {
+  test("zipfian keeps its hottest key while inserts grow the range", () => {
     const mix = ["readproportion=0.5", "updateproportion=0", "insertproportion=0.5"];
     const workload = core(...mix, "requestdistribution=zipfian");
     const client = workload.runClient(0, 1);
@@ -53,7 +53,7 @@ describe("which keys are asked for", () => {
     expect(hottest[0]).toBe(hottest[1]);
   });
 
-  test("uniform, hotspot, sequential", () => {
+  test("uniform, hotspot and sequential follow their distributions", () => {
     const uniform = keyCounts(core(...READS, "requestdistribution=uniform"), 200_000, N);
     expect(chiSquareP(uniform, new Array(N).fill(1 / N))).toBeGreaterThan(ALPHA);
     const hotspot = keyCounts(core(...READS, "requestdistribution=hotspot"), 200_000, N);
@@ -64,7 +64,7 @@ describe("which keys are asked for", () => {
     expect(keys).toEqual([990, 991, 992, 993, 994, 995, 996, 997, 998, 999, 990, 991]);
   });
 
-  test("exponential counts back from the last key, and below 0 is drawn again", () => {
+  test("exponential counts back from the last key, and redraws negative keys", () => {
     const counts = keyCounts(core(...READS, "requestdistribution=exponential"), 300_000, N);
     const law = exponentialLaw(N).slice(0, N).reverse();
     const inside = law.reduce((sum, chance) => sum + chance, 0);
@@ -78,7 +78,7 @@ describe("which keys are asked for", () => {
     ).toBeGreaterThan(ALPHA);
   });
 
-  test("latest follows the acknowledged inserts, and nothing else is read", () => {
+  test("latest favours the newest acknowledged insert, and reads no pending one", () => {
     const counts = keyCounts(core(...READS, "requestdistribution=latest"), 300_000, N);
     const law = [0, ...ycsbZipfianLaw(N - 1, 0.99).reverse()];
     expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
@@ -106,7 +106,7 @@ describe("which keys are asked for", () => {
     expect(readsOfNewest / 19_000).toBeCloseTo(0.122, 1.7);
   });
 
-  test("a true Zipf law over exactly the keys there are", () => {
+  test("truezipf follows the exact Zipf distribution over the existing keys", () => {
     for (const theta of [0.99, 1.3]) {
       const settings = ["requestdistribution=zipfian", "ringbench.truezipf=true"];
       const workload = core(...READS, ...settings, `ringbench.zipfian.theta=${theta}`);
@@ -123,7 +123,7 @@ describe("which keys are asked for", () => {
     }
   });
 
-  test("an exponent from 1 on takes the true law for latest, too", () => {
+  test("latest uses the exact Zipf distribution if theta is at least 1", () => {
     const settings = ["requestdistribution=latest", "ringbench.zipfian.theta=1.5"];
     const counts = keyCounts(core(...READS, ...settings), 200_000, N);
     const law = [0, ...zipfLaw(N - 1, 1.5).reverse()];

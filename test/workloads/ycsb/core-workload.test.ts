@@ -16,8 +16,8 @@ function kindCounts(operations: readonly Operation[]): number[] {
   return counts;
 }
 
-describe("the mix of kinds", () => {
-  test("five kinds of equal weight all come", () => {
+describe("the operation mix", () => {
+  test("includes all five operation kinds if their weights are equal", () => {
     const kinds = ["read", "update", "insert", "scan", "readmodifywrite"];
     const workload = core(...kinds.map((kind) => `${kind}proportion=0.20`));
     const counts = kindCounts(take(workload.runClient(0, 1), 100));
@@ -25,7 +25,7 @@ describe("the mix of kinds", () => {
     expect(counts[OperationKind.delete]).toBe(0);
   });
 
-  test("proportions are weights: they need not add up to 1", () => {
+  test("treats proportions as weights, which need not sum to 1", () => {
     const workload = core("readproportion=3", "updateproportion=0", "scanproportion=1");
     const counts = kindCounts(take(workload.runClient(0, 1), 40_000));
     expect(chiSquareP(counts, [0.75, 0, 0, 0.25, 0, 0])).toBeGreaterThan(ALPHA);
@@ -38,18 +38,18 @@ describe("the mix of kinds", () => {
     ["workloadd", [0.95, 0, 0.05, 0, 0, 0]],
     ["workloade", [0, 0, 0.05, 0.95, 0, 0]],
     ["workloadf", [0.5, 0, 0, 0, 0.5, 0]],
-  ])("%s", (name, law) => {
+  ])("of %s matches YCSB's proportions", (name, law) => {
     const counts = kindCounts(take(preset(name).runClient(0, 1), 20_000));
     if (name === "workloadc") expect(counts[OperationKind.read]).toBe(20_000);
     else expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
   });
 
-  test("no preset leaves a proportion to YCSB's defaults", () => {
+  test("is fully specified by each preset, without YCSB's defaults", () => {
     for (const { name, properties } of PRESETS) {
       expect(resolveProperties([], toPresetOverrides(findPreset(name))).warnings).toEqual([]);
       expect(Object.keys(properties).filter((key) => key.endsWith("proportion"))).toHaveLength(5);
     }
-    expect(() => findPreset("workloadg")).toThrow('unknown workload "workloadg"; the nearest is');
+    expect(() => findPreset("workloadg")).toThrow('unknown workload "workloadg"; did you mean');
   });
 });
 
@@ -74,8 +74,8 @@ describe("the load phase", () => {
   });
 });
 
-describe("what operations carry", () => {
-  test("reads of one field or all, updates of one field or all", () => {
+describe("the contents of operations", () => {
+  test("reads and updates cover one field or all fields, as configured", () => {
     const [read, update] = ["readproportion=1", "updateproportion=0"];
     const one = take(core(read!, update!, "readallfields=false").runClient(0, 1), 20_000);
     const fields = new Array<number>(10).fill(0);
@@ -99,7 +99,7 @@ describe("what operations carry", () => {
     }
   });
 
-  test("lengths of scans: even, or favouring the shortest", () => {
+  test("scan lengths are uniform by default, and zipfian favours the shortest", () => {
     const scans = ["readproportion=0", "updateproportion=0", "scanproportion=1"];
     const range = ["minscanlength=3", "maxscanlength=12"];
     const lengths = (...others: string[]) => {
@@ -117,7 +117,7 @@ describe("what operations carry", () => {
     expect(chiSquareP(lengths("scanlengthdistribution=zipfian"), skewed)).toBeGreaterThan(ALPHA);
   });
 
-  test("dataintegrity: what is written passes the check, and nothing else does", () => {
+  test("with dataintegrity, written values pass the check and altered ones fail it", () => {
     const workload = core("dataintegrity=true", "readproportion=0", "updateproportion=1");
     const [insert] = take(workload.loadClient(0, 1), 1);
     const { keyNumber, key, value } = insert!;
@@ -142,7 +142,7 @@ describe("what operations carry", () => {
     expect(core().check).toBeUndefined();
   });
 
-  test("updates of varying length merge into records of the load", () => {
+  test("updates of varying length merge into the loaded records", () => {
     const varying = ["fieldlengthdistribution=uniform", "fieldlength=300", "readproportion=0"];
     const workload = core(...varying, "updateproportion=1");
     const records = take(workload.loadClient(0, 1), 20).map(({ value }) => value);
@@ -158,7 +158,7 @@ describe("what operations carry", () => {
 describe("replay", () => {
   const settings = toPresetOverrides(findPreset("workloada"));
 
-  test("the same seed and client give the same operations, the others different ones", () => {
+  test("operations are determined by the seed and the client index", () => {
     for (const others of [[], ["fieldlengthdistribution=uniform"], ["scanproportion=1"]]) {
       const stream = (seed: number, index: number) =>
         take(core(...settings, ...others, `ringbench.seed=${seed}`).runClient(index, 4), 200);
@@ -168,7 +168,7 @@ describe("replay", () => {
     }
   });
 
-  test("clients do not disturb each other", () => {
+  test("a client's operations do not depend on other clients", () => {
     const alone = take(core(...settings).runClient(1, 2), 100);
     const workload = core(...settings);
     const [other, same] = [workload.runClient(0, 2), workload.runClient(1, 2)];
@@ -179,7 +179,7 @@ describe("replay", () => {
     expect(together).toEqual(alone);
   });
 
-  test("the values in force make the same workload again", () => {
+  test("the reported properties reproduce the same workload", () => {
     const first = core(...settings, "fieldcount=3", "ringbench.seed=9");
     const again = Object.entries(first.properties).map(([name, value]) => `${name}=${value}`);
     const second = new CoreWorkload(resolveProperties([], again), { name: "again" });

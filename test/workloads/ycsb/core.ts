@@ -1,4 +1,4 @@
-// Core workloads over a thousand records.
+// Creates YCSB core workloads of 1000 records for tests.
 
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";

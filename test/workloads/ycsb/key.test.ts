@@ -27,31 +27,31 @@ describe("YCSB's keys", () => {
     [5, "user1000385178204227360"],
     [99, "user6405349725575133178"],
     [1000, "user5952875239596136740"],
-  ])("hashed key %i", (keyNumber, key) => {
+  ])("hashed key %i is %s", (keyNumber, key) => {
     expect(keyOf(HASHED, keyNumber)).toBe(key);
   });
 
-  test("ordered keys with zeros in front", () => {
+  test("ordered keys are padded with leading zeros", () => {
     expect(keyOf({ hashed: false, zeroPadding: 8 }, 5)).toBe("user00000005");
     expect(keyOf({ hashed: false, zeroPadding: 5 }, 7)).toBe("user00007");
     expect(keyOf({ hashed: false, zeroPadding: 1 }, 0)).toBe("user0");
     expect(keyOf({ hashed: false, zeroPadding: 0 }, 12)).toBe("user12");
   });
 
-  test("not the keys of a port that hashes the most significant octet first", () => {
+  test("hashed keys differ from those of ports that hash the most significant byte first", () => {
     expect(keyOf(HASHED, 227)).not.toBe("user6284890712318570100");
     expect(keyOf(HASHED, 154)).not.toBe("user6284898408899967577");
   });
 
-  test("Java's Math.abs leaves -2^63, and its key has the sign", () => {
+  test("a hash of -2^63 keeps its sign in the key, as with Java's Math.abs", () => {
     const writer = new KeyWriter(HASHED);
     const key = Buffer.from(writer.writePair(-(2 ** 31), 0)).toString("latin1");
     expect(key).toBe("user-9223372036854775808");
   });
 });
 
-describe("against BigInt", () => {
-  test("the hash", () => {
+describe("64-bit arithmetic agrees with BigInt", () => {
+  test("for the hash", () => {
     const pair = new Int32Array(2);
     fc.assert(
       fc.property(keyNumbers, (number) => {
@@ -63,7 +63,7 @@ describe("against BigInt", () => {
     );
   });
 
-  test("the remainder, for divisors of every size", () => {
+  test("for the remainder, with divisors of every size", () => {
     const divisors = fc.oneof(
       fc.integer({ min: 1, max: 2 ** 21 }),
       fc.integer({ min: 2 ** 21, max: 2 ** 37 }),
@@ -79,7 +79,7 @@ describe("against BigInt", () => {
     );
   });
 
-  test("the remainder around multiples of the divisor", () => {
+  test("for the remainder near multiples of the divisor", () => {
     const divisors = fc.oneof(
       fc.integer({ min: 1, max: 2 ** 37 }),
       fc.integer({ min: 2 ** 21, max: 2 ** 25 }),
@@ -102,7 +102,7 @@ describe("against BigInt", () => {
     );
   });
 
-  test("the decimal digits of 64-bit numbers, at every padding, one buffer for all", () => {
+  test("for the decimal digits, at every padding and with a reused buffer", () => {
     for (const zeroPadding of [1, 5, 18, 19, 20, 21, 40]) {
       const writer = new KeyWriter({ hashed: true, zeroPadding });
       fc.assert(
@@ -118,7 +118,7 @@ describe("against BigInt", () => {
     }
   });
 
-  test("digits around every power of ten", () => {
+  test("for the digits around every power of ten", () => {
     const writer = new KeyWriter({ hashed: false, zeroPadding: 1 });
     for (let power = 1n; power < 2n ** 63n; power *= 10n) {
       for (const number of [power - 1n, power, power + 1n]) {
@@ -128,7 +128,7 @@ describe("against BigInt", () => {
     }
   });
 
-  test("ordered keys of large numbers", () => {
+  test("for ordered keys of large numbers", () => {
     fc.assert(
       fc.property(keyNumbers, (number) => {
         expect(keyOf({ hashed: false, zeroPadding: 12 }, number)).toBe(
@@ -139,7 +139,7 @@ describe("against BigInt", () => {
   });
 });
 
-test("the view is the buffer of the writer, used again", () => {
+test("KeyWriter returns views of one reused buffer", () => {
   const writer = new KeyWriter(HASHED);
   const first = writer.write(0);
   const copy = Buffer.from(first);

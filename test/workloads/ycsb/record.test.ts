@@ -13,16 +13,16 @@ function text(value: Uint8Array): string {
   return Buffer.from(value).toString("latin1");
 }
 
-describe("constant lengths", () => {
+describe("records with constant field lengths", () => {
   const layout = new RecordLayout(CONSTANT);
 
-  test("a record is its fields and nothing else", () => {
+  test("a record is the concatenation of its fields", () => {
     const record = layout.encode([bytes("aaaa"), bytes("bbbb"), bytes("cccc")]);
     expect(text(record)).toBe("aaaabbbbcccc");
     expect(text(layout.field(record, 1))).toBe("bbbb");
   });
 
-  test("merging replaces one field, in a view that is used again", () => {
+  test("mergeField replaces one field, and returns a view of a reused buffer", () => {
     const record = bytes("aaaabbbbcccc");
     const merged = layout.mergeField(record, 2, bytes("dddd"));
     expect(text(merged)).toBe("aaaabbbbdddd");
@@ -31,31 +31,34 @@ describe("constant lengths", () => {
   });
 
   test.each([
-    ["a record of another length", () => layout.mergeField(bytes("short"), 0, bytes("aaaa"))],
+    ["a record of the wrong length", () => layout.mergeField(bytes("short"), 0, bytes("aaaa"))],
     ["an empty record", () => layout.field(new Uint8Array(0), 0)],
-    ["a field of another length", () => layout.mergeField(bytes("aaaabbbbcccc"), 0, bytes("a"))],
+    ["a field of the wrong length", () => layout.mergeField(bytes("aaaabbbbcccc"), 0, bytes("a"))],
     ["too few fields", () => layout.encode([bytes("aaaa")])],
-  ])("%s is a typed error", (_what, call) => {
+  ])("%s throws a WorkloadError", (_what, call) => {
     expect(call).toThrow(WorkloadError);
-    expect(call).toThrow("does not fit 3 fields of 4 bytes");
+    expect(call).toThrow("does not match the layout of 3 fields of 4 bytes");
   });
 });
 
-describe("varying lengths", () => {
+describe("records with varying field lengths", () => {
   test.each([
     [100, 3],
     [300, 6],
     [70_000, 12],
-  ])("up to %i bytes: a header of %i bytes", (fieldLengthMaxBytes, headerBytes) => {
-    const layout = new RecordLayout({ fieldCount: 3, fieldLengthMaxBytes, constant: false });
-    expect(layout.headerBytes).toBe(headerBytes);
-    const fields = [bytes("a"), bytes(""), bytes("x".repeat(fieldLengthMaxBytes))];
-    const record = layout.encode(fields);
-    expect(record.length).toBe(headerBytes + 1 + fieldLengthMaxBytes);
-    fields.forEach((field, i) => {
-      expect(text(layout.field(record, i))).toBe(text(field));
-    });
-  });
+  ])(
+    "fields of up to %i bytes require a header of %i bytes",
+    (fieldLengthMaxBytes, headerBytes) => {
+      const layout = new RecordLayout({ fieldCount: 3, fieldLengthMaxBytes, constant: false });
+      expect(layout.headerBytes).toBe(headerBytes);
+      const fields = [bytes("a"), bytes(""), bytes("x".repeat(fieldLengthMaxBytes))];
+      const record = layout.encode(fields);
+      expect(record.length).toBe(headerBytes + 1 + fieldLengthMaxBytes);
+      fields.forEach((field, i) => {
+        expect(text(layout.field(record, i))).toBe(text(field));
+      });
+    },
+  );
 
   test("any sequence of merges agrees with a plain array of fields", () => {
     const layout = new RecordLayout({ fieldCount: 4, fieldLengthMaxBytes: 300, constant: false });
@@ -81,7 +84,7 @@ describe("varying lengths", () => {
     );
   });
 
-  test("a record with a byte more or less is a typed error", () => {
+  test("a record that is too long or too short is rejected", () => {
     const layout = new RecordLayout({ fieldCount: 2, fieldLengthMaxBytes: 9, constant: false });
     const record = layout.encode([bytes("abc"), bytes("de")]);
     for (const wrong of [record.subarray(1), Buffer.concat([record, bytes("x")]), bytes("")]) {

@@ -22,14 +22,14 @@ function workload(...overrides: string[]): CoreWorkload {
 }
 
 describe("YCSB's random bytes", () => {
-  test("byte k of a group is even over its mask, and groups start anew in each cell", () => {
+  test("are uniform within YCSB's six-byte cycle of masks, which restarts per value", () => {
     const pool = createYcsbPool(new Random(1), 100, 0);
     expect(pool.length).toBeGreaterThanOrEqual(4 * 1024 * 1024);
     expect(pool.length % 100).toBe(0);
     const masks = [31, 63, 95, 31, 63, 95];
     for (let place = 0; place < 100; place++) {
       const mask = masks[place % 6]!;
-      // Bits that the mask keeps are each even: 95 lets bits 0 to 4 and 6 through.
+      // Each bit that the mask keeps is uniform. For example, 95 keeps bits 0 to 4 and bit 6.
       const values = Array.from({ length: 128 }, (_, v) => v).filter((v) => (v & ~mask) === 0);
       const law = new Array<number>(256).fill(0);
       for (const value of values) law[value + 32] = 1 / values.length;
@@ -39,7 +39,7 @@ describe("YCSB's random bytes", () => {
     }
   });
 
-  test("the deflate ratio of the real one, measured as 0.79, and nothing for lz4", () => {
+  test("compress like YCSB's: to 0.79 with deflate, and hardly at all with lz4", () => {
     const figures = measureCompression(workload());
     expect(figures.sampleBytes).toBeGreaterThan(250_000);
     expect(figures.deflate).toBeCloseTo(0.79, 1.9);
@@ -48,7 +48,7 @@ describe("YCSB's random bytes", () => {
 });
 
 describe("compressibility", () => {
-  test("db_bench's pieces: the first part random, then repeated", () => {
+  test("each 100-byte piece repeats a random prefix, as in db_bench", () => {
     const pool = createCompressiblePool(new Random(2), 0.3, 0);
     for (const start of [0, 100, 5000]) {
       const piece = pool.subarray(start, start + 100);
@@ -61,7 +61,7 @@ describe("compressibility", () => {
     expect(new Set(createCompressiblePool(new Random(2), 0, 0).subarray(0, 100)).size).toBe(1);
   });
 
-  test.each([0.25, 0.5, 0.75, 1])("lz4 gets near the ratio asked for, %f", (ratio) => {
+  test.each([0.25, 0.5, 0.75, 1])("lz4 achieves approximately the requested ratio %f", (ratio) => {
     const ycsb = measureCompression(workload(`ringbench.compressionratio=${ratio}`));
     const options = { benchmark: "fillseq", records: 5000, operations: 5000, seed: 1 };
     const dbBench = measureCompression(
@@ -74,7 +74,7 @@ describe("compressibility", () => {
     }
   });
 
-  test("values of no bytes have the ratio 1", () => {
+  test("empty values have a compression ratio of 1", () => {
     expect(measureCompression(workload("fieldlength=0"))).toEqual({
       sampleBytes: 0,
       lz4: 1,
@@ -83,7 +83,7 @@ describe("compressibility", () => {
   });
 });
 
-test("views of a pool lie inside it, at multiples of the unit", () => {
+test("views of a pool lie within it, at offsets that are multiples of the unit", () => {
   const pool = new Uint8Array(1005);
   const views = createPoolViews(new Random(3), pool, { length: 200, unit: 10, count: 500 });
   expect(views).toHaveLength(500);
@@ -94,7 +94,7 @@ test("views of a pool lie inside it, at multiples of the unit", () => {
   expect(Math.max(...views.map((view) => view.byteOffset))).toBe(800);
 });
 
-describe("lengths of fields", () => {
+describe("field length distributions", () => {
   function lengthsOf(core: CoreWorkload, records: number): number[] {
     const client = core.loadClient(0, 1);
     const filled = operation();
@@ -114,11 +114,11 @@ describe("lengths of fields", () => {
     return counts;
   }
 
-  test("constant", () => {
+  test("constant gives every field the same length", () => {
     expect(new Set(lengthsOf(workload("fieldlength=37"), 100))).toEqual(new Set([37]));
   });
 
-  test("uniform from the minimum to the maximum", () => {
+  test("uniform covers the minimum to the maximum", () => {
     const settings = ["fieldlengthdistribution=uniform", "minfieldlength=5", "fieldlength=24"];
     const law = Array.from({ length: 25 }, (_, length) => (length < 5 ? 0 : 1 / 20));
     expect(chiSquareP(countsOf(lengthsOf(workload(...settings), 2000)), law)).toBeGreaterThan(1e-4);
@@ -132,7 +132,7 @@ describe("lengths of fields", () => {
     expect(counts[5]!).toBeGreaterThan(counts[6]!);
   });
 
-  test("histogram, from a text passed in", () => {
+  test("histogram uses the file contents that the caller provides", () => {
     const resolved = resolveProperties(
       ["recordcount=2000\nfieldlengthdistribution=histogram\nfieldlengthhistogram=lengths.txt"],
       [],
@@ -147,7 +147,7 @@ describe("lengths of fields", () => {
   });
 });
 
-/** The value of one field, as a record has it and as it is written alone. */
+/** Returns one field's value, and checks that it is the same alone and within a record. */
 function integrityValue(key: string, field: number, length: number): string {
   const layout = new RecordLayout({
     fieldCount: field + 1,
@@ -163,7 +163,8 @@ function integrityValue(key: string, field: number, length: number): string {
 }
 
 /**
- * The definition: append ":", then Java's hash of all so far, until it is long enough; then cut.
+ * Reference implementation of YCSB's dataintegrity values: append ":" and Java's hashCode of the
+ * string so far until it is long enough, then truncate.
  */
 function byDefinition(key: string, field: string, length: number): string {
   let value = `${key}:${field}`;
@@ -176,7 +177,7 @@ function byDefinition(key: string, field: string, length: number): string {
   return value.slice(0, length);
 }
 
-test("YCSB's values of keys 0 and 1", () => {
+test("dataintegrity values match YCSB's for keys 0 and 1", () => {
   const key = (number: number) =>
     Buffer.from(new KeyWriter({ hashed: true, zeroPadding: 1 }).write(number)).toString("latin1");
   expect(integrityValue(key(0), 0, 100)).toBe(
@@ -190,7 +191,7 @@ test("YCSB's values of keys 0 and 1", () => {
   expect(integrityValue("user5", 3, 20)).toBe("user5:field3:9172561");
 });
 
-test("every length agrees with the definition, and no field reaches into another", () => {
+test("dataintegrity values match the reference for every field and length", () => {
   fc.assert(
     fc.property(fc.nat(), fc.nat(20), fc.nat(300), (number, field, length) => {
       const key = `user${number}`;

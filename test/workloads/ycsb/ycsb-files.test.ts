@@ -1,4 +1,4 @@
-// YCSB's own workload files, unchanged, against our presets of the same names.
+// Compares YCSB's unmodified workload files with the presets of the same names.
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,8 +10,8 @@ import { take } from "../operation.ts";
 
 const vectors = process.env.RINGBENCH_VECTORS;
 
-describe.skipIf(!vectors)("YCSB's workload files (skipped without RINGBENCH_VECTORS)", () => {
-  test.each(PRESETS.map(({ name }) => name))("%s is taken, and is our preset", (name) => {
+describe.skipIf(!vectors)("YCSB's workload files (needs RINGBENCH_VECTORS)", () => {
+  test.each(PRESETS.map(({ name }) => name))("%s parses and equals the preset", (name) => {
     const file = readFileSync(join(vectors!, "ycsb", name), "latin1");
     const theirs = resolveProperties([file]);
     expect(theirs.warnings).toEqual([]);
@@ -22,7 +22,7 @@ describe.skipIf(!vectors)("YCSB's workload files (skipped without RINGBENCH_VECT
     expect(stream(theirs)).toEqual(stream(ours));
   });
 
-  test("-p overrides them", () => {
+  test("-p overrides the properties of a file", () => {
     const file = readFileSync(join(vectors!, "ycsb", "workloada"), "latin1");
     const { core } = resolveProperties([file], ["recordcount=100000", "operationcount=200000"]);
     expect(core.recordCount).toBe(100_000);
