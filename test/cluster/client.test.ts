@@ -12,11 +12,11 @@ const KEY = bytes("key");
 const VALUE = bytes("value");
 
 const refusal = (code: ClusterErrorCode, fate: WriteFate = "not-done"): Partial<AnswerMessage> => ({
-  error: { code, text: "for a reason", fate },
+  error: { code, text: "injected error", fate },
 });
 
-describe("a request that is answered", () => {
-  test("get gives every sibling, the context and who answered", async () => {
+describe("a request that gets a response", () => {
+  test("get returns all siblings, the context, and the replicas that responded", async () => {
     const cluster = new FakeCluster();
     const got = cluster.client.get("kv", KEY, { consistency: { count: 2 } });
     await cluster.settle();
@@ -33,7 +33,7 @@ describe("a request that is answered", () => {
     expect(cluster.client.pending).toBe(0);
   });
 
-  test("put and delete carry the context, and a new request id each", async () => {
+  test("put and delete send the context, and each has a new request id", async () => {
     const cluster = new FakeCluster();
     const put = cluster.client.put("kv", KEY, VALUE, { context: bytes("ctx") });
     const gone = cluster.client.delete("kv", KEY, { wantsValues: true, blind: true });
@@ -54,7 +54,7 @@ describe("a request that is answered", () => {
   test.each([
     [{ level: "ANY" }, { level: "ONE" }],
     [{ count: 3 }, { count: 3 }],
-  ] as const)("a delete at %j without a context reads first, at %j", async (consistency, read) => {
+  ] as const)("a delete at %j without a context first reads at %j", async (consistency, read) => {
     const cluster = new FakeCluster();
     const key = Buffer.from(KEY);
     const gone = cluster.client.delete("kv", key, { consistency });
@@ -69,7 +69,7 @@ describe("a request that is answered", () => {
       expect(cluster.asked).toHaveLength(2);
     });
     const write = cluster.asked[1]!.message as PutMessage;
-    expect(text(write.key), "the caller has reused its buffer").toBe("key");
+    expect(text(write.key), "the key must survive reuse of the caller's buffer").toBe("key");
     expect([write.value, text(write.context), write.consistency]).toEqual([
       undefined,
       "seen",
@@ -79,7 +79,7 @@ describe("a request that is answered", () => {
     await gone;
   });
 
-  test("a delete with the context of a read that found nothing does not read again", async () => {
+  test("a delete with the context of an empty read does not read again", async () => {
     const cluster = new FakeCluster();
     void cluster.client.delete("kv", KEY, { context: undefined });
     await cluster.settle();
@@ -88,7 +88,7 @@ describe("a request that is answered", () => {
     ]);
   });
 
-  test("two clients of one seed's parts have different numbers", async () => {
+  test("clients with different seeds get different client ids", async () => {
     const ids = new Set<number>();
     for (let seed = 1; seed <= 20; seed++) {
       const cluster = new FakeCluster(undefined, {}, seed);
@@ -101,7 +101,7 @@ describe("a request that is answered", () => {
     expect(ids.size).toBe(20);
   });
 
-  test("compare-and-set says what was there instead", async () => {
+  test("a compare-and-set that does not match returns the current value", async () => {
     const keyspace = createKeyspace({ ...KV, conflicts: "linearizable" });
     const cluster = new FakeCluster(undefined, { keyspaces: [keyspace] });
     const swapped = cluster.client.compareAndSet("kv", KEY, undefined, VALUE);
@@ -117,7 +117,7 @@ describe("a request that is answered", () => {
     expect([isSwapped, text(found)]).toEqual([false, "other"]);
   });
 
-  test("getMany gives what each key has, or why it could not be read", async () => {
+  test("getMany returns either the values or an error for each key", async () => {
     const cluster = new FakeCluster();
     const got = cluster.client.getMany("kv", [bytes("a"), bytes("b")]);
     await cluster.settle();
@@ -133,7 +133,7 @@ describe("a request that is answered", () => {
     expect(entries[1]!.error).toEqual(error);
   });
 
-  test("a scan goes on from where each page ended, and can be resumed there", async () => {
+  test("a scan continues where each page ended, and can be resumed after an error", async () => {
     const cluster = new FakeCluster();
     const pages = cluster.client.scan("kv", { to: bytes("z"), pageKeys: 2 });
     const entry = (key: string) => ({ key: bytes(key), values: [VALUE], context: undefined });
@@ -155,7 +155,7 @@ describe("a request that is answered", () => {
     expect((await again.next()).done).toBe(true);
   });
 
-  test("bytes that are no answer, or one to something else, change nothing", async () => {
+  test("ignores malformed, mismatched and duplicate responses", async () => {
     const cluster = new FakeCluster();
     const end = ended(cluster.client.get("kv", KEY));
     await cluster.settle();
@@ -175,8 +175,8 @@ describe("a request that is answered", () => {
   });
 });
 
-describe("another coordinator is asked", () => {
-  test("when one does not answer in its time: the same id, and the time that is left", async () => {
+describe("retrying with another coordinator", () => {
+  test("a retry after an attempt timeout has the same id and the remaining time", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 300, timeoutMs: 1000 });
     const put = cluster.client.put("kv", KEY, VALUE);
     await cluster.advance(290);
@@ -193,7 +193,7 @@ describe("another coordinator is asked", () => {
     expect(second!.message).toMatchObject({ openFrom: 0, aloneMs: 0 });
     expect(second!.message.timeoutMs).toBeLessThanOrEqual(700);
     expect(second!.message.timeoutMs).toBeGreaterThan(680);
-    // The first one was only slow.
+    // The first coordinator was only slow, and responds after all.
     first!.answer({ context: bytes("late") });
     expect(await put).toMatchObject({ attempts: 2 });
     second!.answer(refusal("CLUSTER_QUORUM"));
@@ -203,7 +203,7 @@ describe("another coordinator is asked", () => {
   });
 
   test.each(["CLUSTER_OVERLOADED", "CLUSTER_EPOCH", "CLUSTER_CLOSED"] as const)(
-    "after %s, with growing pauses, as often as allowed",
+    "retries after %s with exponential backoff, up to attemptsMax",
     async (code) => {
       const cluster = new FakeCluster(undefined, { attemptsMax: 3, backoffMs: 100 });
       const end = ended(cluster.client.put("kv", KEY, VALUE));
@@ -223,14 +223,14 @@ describe("another coordinator is asked", () => {
       expect(end).toEqual({});
       cluster.asked.at(-1)!.answer(refusal(code));
       await cluster.advance(1000);
-      expect(end.error).toMatchObject({ code, fate: "not-done", message: "for a reason" });
+      expect(end.error).toMatchObject({ code, fate: "not-done", message: "injected error" });
       expect(cluster.asked).toHaveLength(3);
       const refused = cluster.asked.map(({ node }) => node);
       expect(cluster.ringAsked).toEqual(code === "CLUSTER_EPOCH" ? refused : []);
     },
   );
 
-  test("not after an error that another would give too", async () => {
+  test("does not retry an error that any coordinator would return", async () => {
     for (const code of ["CLUSTER_QUORUM", "CLUSTER_UNAVAILABLE", "CLUSTER_SIBLINGS"] as const) {
       const cluster = new FakeCluster();
       const end = ended(cluster.client.put("kv", KEY, VALUE));
@@ -243,7 +243,7 @@ describe("another coordinator is asked", () => {
     }
   });
 
-  test("not when the pause would outlast the deadline", async () => {
+  test("does not retry if the backoff would exceed the deadline", async () => {
     const cluster = new FakeCluster(undefined, { timeoutMs: 50, backoffMs: 200 });
     const end = ended(cluster.client.get("kv", KEY));
     await cluster.settle();
@@ -252,7 +252,7 @@ describe("another coordinator is asked", () => {
     expect(end.error).toMatchObject({ code: "CLUSTER_OVERLOADED" });
   });
 
-  test("a refusal of an attempt that was given up does not end the one after it", async () => {
+  test("a late error for an earlier attempt does not fail the current attempt", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100 });
     const put = cluster.client.put("kv", KEY, VALUE);
     await cluster.advance(120);
@@ -263,7 +263,7 @@ describe("another coordinator is asked", () => {
     expect(await put).toMatchObject({ attempts: 2 });
   });
 
-  test("with the ring that holds by then", async () => {
+  test("a retry uses the current ring", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100 });
     void cluster.client.get("kv", KEY);
     await cluster.settle();
@@ -276,8 +276,8 @@ describe("another coordinator is asked", () => {
   });
 });
 
-describe("what is known of a write that failed", () => {
-  test("a deadline without an answer: unknown; of a read: not done", async () => {
+describe("the reported fate of a failed request", () => {
+  test("after a timeout, a write is unknown and a read is not-done", async () => {
     const cluster = new FakeCluster(undefined, { timeoutMs: 500, attemptTimeoutMs: 200 });
     const put = ended(cluster.client.put("kv", KEY, VALUE));
     const get = ended(cluster.client.get("kv", KEY, { timeoutMs: 200 }));
@@ -289,10 +289,10 @@ describe("what is known of a write that failed", () => {
     expect(put).toEqual({});
     await cluster.advance(30);
     expect(put.error).toMatchObject({ code: "CLUSTER_TIMEOUT", fate: "unknown" });
-    expect(put.error!.message).toContain("asked 3 times");
+    expect(put.error!.message).toContain("after 3 attempts");
   });
 
-  test("every attempt must be known to be not done", async () => {
+  test("a write is not-done only if every attempt is known not to have been applied", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, attemptsMax: 2 });
     const one = ended(cluster.client.put("kv", KEY, VALUE));
     await cluster.advance(120);
@@ -308,7 +308,7 @@ describe("what is known of a write that failed", () => {
     expect(other.error).toMatchObject({ code: "CLUSTER_SIBLINGS", fate: "not-done" });
   });
 
-  test("close ends what is pending, and refuses what comes later", async () => {
+  test("close fails pending requests, and rejects new ones", async () => {
     const cluster = new FakeCluster();
     const put = ended(cluster.client.put("kv", KEY, VALUE));
     const get = ended(cluster.client.get("kv", KEY));
@@ -326,7 +326,7 @@ describe("what is known of a write that failed", () => {
   });
 });
 
-test("a key, value or context that is not bytes is refused, and nothing is sent", async () => {
+test("rejects a key, value or context that is not bytes, without sending anything", async () => {
   const cluster = new FakeCluster();
   const { client } = cluster;
   const wrong = "text" as never;

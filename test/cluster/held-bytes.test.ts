@@ -1,10 +1,11 @@
-// Few large writes take as much memory as many small ones.
+// Tests the limit on the memory held by writes in progress. It counts bytes, since a few large
+// writes use as much memory as many small writes.
 
 import { expect, test } from "vitest";
 import { WriteMemoryLimit } from "../../cluster/replication/request-table.ts";
 import { bytes, inCluster } from "./replication/small-cluster.ts";
 
-test("what clients may not take is left for other nodes", () => {
+test("clients may use half of the limit, and the rest is reserved for other nodes", () => {
   const held = new WriteMemoryLimit(100);
   expect(held.tryReserve(40, true)).toBe(true);
   expect(held.tryReserve(11, true)).toBe(false);
@@ -15,7 +16,7 @@ test("what clients may not take is left for other nodes", () => {
   expect(held.tryReserve(50, true)).toBe(true);
 });
 
-test("a node takes so many bytes of clients at a time, and one write of any size", async () => {
+test("a node limits the bytes of concurrent writes, but admits one of any size", async () => {
   await inCluster({ requestBytesMax: 4000 }, async (cluster) => {
     const at = cluster.primariesOf("k")[0]!;
     const client = cluster.client({ at, attemptsMax: 1 });
@@ -26,7 +27,7 @@ test("a node takes so many bytes of clients at a time, and one write of any size
           ({ code, fate }) => `${code} ${fate}`,
         ),
       );
-      // The network changes their order.
+      // The network may reorder the writes.
       return (await Promise.all(puts)).sort();
     };
     const refused = "CLUSTER_OVERLOADED not-done";

@@ -1,14 +1,18 @@
-// Every refusal of a keyspace, by name and with its cure; and what it has when nothing was told.
+// Tests the defaults of a keyspace, and that each invalid setting is rejected with its name and
+// advice.
 
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
 
 const plain: KeyspaceSettings = { name: "users", replicas: { a: 3 } };
-/** The longest that are taken: the engines' key less two names, and 8 MiB. */
+/**
+ * The default size limits are also the maximums: the engines' key limit minus space for two names,
+ * and 8 MiB for values.
+ */
 const LONGEST = createKeyspace(plain);
 
-test("what was left out", () => {
+test("omitted settings get their defaults", () => {
   expect(LONGEST).toEqual({
     name: "users",
     replicas: { a: 3 },
@@ -23,7 +27,7 @@ test("what was left out", () => {
   expect(LONGEST.keyBytesMax).toBeGreaterThan(32_000);
 });
 
-test("what was given is kept, up to the last of every range", () => {
+test("explicit settings are kept, including the limits of every range", () => {
   const { keyBytesMax, valueBytesMax } = LONGEST;
   const full: KeyspaceSettings = {
     name: `A.b-_${"9".repeat(59)}`,
@@ -46,37 +50,52 @@ test("what was given is kept, up to the last of every range", () => {
   }
 });
 
-describe("refused", () => {
+describe("createKeyspace", () => {
   const { keyBytesMax, valueBytesMax } = LONGEST;
   const linearizable = { conflicts: "linearizable" };
 
   test.each<[Record<string, unknown>, string]>([
-    [{ name: "" }, 'keyspace "": its name may have letters, digits and "._-", 1 to 64'],
-    [{ name: "a b" }, 'keyspace "a b": its name may have'],
-    [{ name: "n".repeat(65) }, "its name may have"],
-    [{ conflicts: "none" }, 'conflicts is "none": give one of dvv, vector-clock, lww, linear'],
-    [{ quorum: "loose" }, 'quorum is "loose": give one of strict, sloppy'],
-    [{ durability: "paper" }, 'durability is "paper": give one of memory, os, group, sync'],
-    [{ siblingsMax: 0 }, "siblingsMax is 0: give an integer from 1 to 10000"],
-    [{ siblingsMax: 10_001 }, "siblingsMax is 10001: give"],
-    [{ requestMemory: -1 }, "requestMemory is -1: give an integer from 0 to 1000"],
-    [{ requestMemory: 1001 }, "requestMemory is 1001: give"],
-    [{ keyBytesMax: 0 }, `keyBytesMax is 0: give an integer from 1 to ${keyBytesMax}`],
-    [{ keyBytesMax: keyBytesMax + 1 }, `keyBytesMax is ${keyBytesMax + 1}: give`],
-    [{ valueBytesMax: -1 }, `valueBytesMax is -1: give an integer from 0 to ${valueBytesMax}`],
-    [{ valueBytesMax: valueBytesMax + 1 }, `valueBytesMax is ${valueBytesMax + 1}: give`],
-    [{ valueBytesMax: 1.5 }, "valueBytesMax is 1.5: give"],
-    [{ replicas: {} }, "it has no replicas: give at least one data centre one"],
-    [{ replicas: { a: 0, b: 0 } }, "it has no replicas"],
-    [{ replicas: { a: Number.NaN } }, "replicas in data centre a is NaN: give an integer from 0"],
-    [{ replicas: { a: 1.5 } }, "replicas in data centre a is 1.5: give"],
-    [{ replicas: { a: 2, b: -1 } }, "replicas in data centre b is -1: give"],
-    [{ replicas: { a: 9, b: 9 } }, "18 replicas in all: give at most 16"],
-    [{ replica: { a: 3 } }, 'there is no setting "replica": correct its name'],
-    [{ ...linearizable, quorum: "sloppy" }, "a linearizable keyspace has strict quorums: a stand"],
-    [{ ...linearizable, durability: "os" }, "a vote must outlive a loss of power: durability gr"],
-    [{ ...linearizable, durability: "memory" }, "durability group, not memory"],
-  ])("%o", (wrong, message) => {
+    [
+      { name: "" },
+      'keyspace "": the name must be 1 to 64 letters, digits or characters from "._-"',
+    ],
+    [{ name: "a b" }, 'keyspace "a b": the name must be'],
+    [{ name: "n".repeat(65) }, "the name must be"],
+    [
+      { conflicts: "none" },
+      'conflicts must be one of dvv, vector-clock, lww, linearizable, got "none"',
+    ],
+    [{ quorum: "loose" }, 'quorum must be one of strict, sloppy, got "loose"'],
+    [{ durability: "paper" }, 'durability must be one of memory, os, group, sync, got "paper"'],
+    [{ siblingsMax: 0 }, "siblingsMax is 0: use an integer from 1 to 10000"],
+    [{ siblingsMax: 10_001 }, "siblingsMax is 10001: use"],
+    [{ requestMemory: -1 }, "requestMemory is -1: use an integer from 0 to 1000"],
+    [{ requestMemory: 1001 }, "requestMemory is 1001: use"],
+    [{ keyBytesMax: 0 }, `keyBytesMax is 0: use an integer from 1 to ${keyBytesMax}`],
+    [{ keyBytesMax: keyBytesMax + 1 }, `keyBytesMax is ${keyBytesMax + 1}: use`],
+    [{ valueBytesMax: -1 }, `valueBytesMax is -1: use an integer from 0 to ${valueBytesMax}`],
+    [{ valueBytesMax: valueBytesMax + 1 }, `valueBytesMax is ${valueBytesMax + 1}: use`],
+    [{ valueBytesMax: 1.5 }, "valueBytesMax is 1.5: use"],
+    [{ replicas: {} }, "no replicas are configured; set at least one replica in one data centre"],
+    [{ replicas: { a: 0, b: 0 } }, "no replicas are configured"],
+    [{ replicas: { a: Number.NaN } }, "replicas in data centre a is NaN: use an integer from 0"],
+    [{ replicas: { a: 1.5 } }, "replicas in data centre a is 1.5: use"],
+    [{ replicas: { a: 2, b: -1 } }, "replicas in data centre b is -1: use"],
+    [{ replicas: { a: 9, b: 9 } }, "the total number of replicas must be at most 16, got 18"],
+    [{ replica: { a: 3 } }, 'unknown setting "replica"; check its spelling'],
+    [
+      { ...linearizable, quorum: "sloppy" },
+      "a linearizable keyspace requires strict quorums, because fallback nodes",
+    ],
+    [
+      { ...linearizable, durability: "os" },
+      "requires durability group or sync, so that votes survive a power loss, got os",
+    ],
+    [
+      { ...linearizable, durability: "memory" },
+      "requires durability group or sync, so that votes survive a power loss, got memory",
+    ],
+  ])("rejects %o", (wrong, message) => {
     const make = () => createKeyspace({ ...plain, ...wrong } as KeyspaceSettings);
     expect(make).toThrow(ClusterError);
     expect(make).toThrow(expect.objectContaining({ code: "CLUSTER_SETTINGS" }));

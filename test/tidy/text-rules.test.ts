@@ -61,7 +61,7 @@ describe("checkLineLength", () => {
   });
 });
 
-test("checkCursorMovements allows colours and line ends, and anything in the display", () => {
+test("checkCursorMovements allows colours, line ends, and the progress display", () => {
   const text = String.raw`const CLEAR = "\r\x1b[K";
 const RED = "\x1b[31m";
 stderr.write("\u001B[2A");

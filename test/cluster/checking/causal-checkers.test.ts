@@ -1,5 +1,5 @@
-// Generated histories of a store that keeps siblings: right ones pass every checker, and a planted
-// fault is found by the checker that it is for.
+// Runs the checkers on generated histories of a store that keeps siblings. Correct histories must
+// pass every checker, and each injected fault must be detected by the checker responsible for it.
 
 import { describe, expect, test } from "vitest";
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
@@ -17,14 +17,19 @@ function generate(seed: number, random: Random, deletes = seed % 2 === 0): Causa
   return generateCausal(random, { ...sizes, deletes });
 }
 
-/** Plants a fault in so many histories, each of which must then be found wrong. */
+/**
+ * Injects a fault into COUNT histories, and expects each to be detected. `inject` returns whether
+ * the checker detected the fault, or undefined if the history cannot contain that fault.
+ */
 function plantIn(
   plant: (history: CausalHistory, random: Random) => boolean | undefined,
   name: string,
 ): void {
   let planted = 0;
   for (let seed = 1; planted < COUNT; seed++) {
-    expect(seed, `${name}: too few histories have room for it`).toBeLessThan(20 * COUNT);
+    expect(seed, `${name}: the fault can be injected into too few histories`).toBeLessThan(
+      20 * COUNT,
+    );
     const random = new Random(seed);
     const found = plant(generate(seed, random, false), random);
     if (found === undefined) continue;
@@ -37,7 +42,10 @@ function pick<T>(from: readonly T[], random: Random): T | undefined {
   return from.length === 0 ? undefined : from[random.nextBelow(from.length)];
 }
 
-/** A get, and an old state of its key that misses a put that was acknowledged before it. */
+/**
+ * Picks a get, and an old state of its key that is missing a put acknowledged before the get began.
+ * With `sameSession`, the put must be from the get's session.
+ */
 function staleAnswer(history: CausalHistory, random: Random, sameSession: boolean) {
   const found: { end: number; siblings: string[] }[] = [];
   for (const { event, call, end } of history.answered) {
@@ -57,8 +65,8 @@ function staleAnswer(history: CausalHistory, random: Random, sameSession: boolea
   return pick(found, random);
 }
 
-describe(`${COUNT} right histories pass`, () => {
-  test("every checker", () => {
+describe(`${COUNT} correct histories`, () => {
+  test("pass every checker", () => {
     const checked = { regular: 0, sessions: 0, siblings: 0, lost: 0 };
     for (let seed = 1; seed <= COUNT; seed++) {
       const { events, final } = generate(seed, new Random(seed));
@@ -83,8 +91,8 @@ describe(`${COUNT} right histories pass`, () => {
   });
 });
 
-describe(`${COUNT} planted faults are found`, () => {
-  test("a stale read is not regular", () => {
+describe(`in ${COUNT} histories with an injected fault`, () => {
+  test("the regularity checker detects a stale read", () => {
     plantIn((history, random) => {
       const stale = staleAnswer(history, random, false);
       if (stale === undefined) return undefined;
@@ -93,7 +101,7 @@ describe(`${COUNT} planted faults are found`, () => {
     }, "stale read");
   });
 
-  test("a get that misses an own write", () => {
+  test("the session checker detects a get that misses its session's own write", () => {
     plantIn((history, random) => {
       const stale = staleAnswer(history, random, true);
       if (stale === undefined) return undefined;
@@ -102,7 +110,7 @@ describe(`${COUNT} planted faults are found`, () => {
     }, "own write");
   });
 
-  test("a get that misses what an earlier get of the session saw", () => {
+  test("the session checker detects a get that misses a value read earlier", () => {
     plantIn((history, random) => {
       const found: { end: number; siblings: string[] }[] = [];
       for (const { event, call, end } of history.answered) {
@@ -122,7 +130,7 @@ describe(`${COUNT} planted faults are found`, () => {
     }, "earlier get");
   });
 
-  test("a sibling that an acknowledged write left is gone from a replica", () => {
+  test("the lost-write checker detects an acknowledged sibling missing from a replica", () => {
     plantIn((history, random) => {
       const acknowledged = new Set(history.answered.map(({ version }) => version?.value));
       const lost = pick(
@@ -153,24 +161,24 @@ describe(`${COUNT} planted faults are found`, () => {
     }, "lost sibling");
   });
 
-  test("a value beside one that had seen it", () => {
+  test("the sibling checker detects a value returned with the value that overwrote it", () => {
     plantIn((history, random) => {
       const events = brokenSet(history, random, (values, over) => [...values, over]);
       return events && checkSiblings(events).violations.length > 0;
-    }, "no antichain");
+    }, "overwritten sibling");
   });
 
   test.each([
-    ["a value twice", (values: readonly string[]) => [...values, values[0]!]],
-    ["a value that nobody wrote", (values: readonly string[]) => [...values, "phantom"]],
-  ])("%s", (name, change) => {
+    ["a duplicate value", (values: readonly string[]) => [...values, values[0]!]],
+    ["a value that was never written", (values: readonly string[]) => [...values, "phantom"]],
+  ])("the sibling checker detects %s", (name, change) => {
     plantIn((history, random) => {
       const events = brokenSet(history, random, change);
       return events && checkSiblings(events).violations.length > 0;
     }, name);
   });
 
-  test("an overwritten value is back on a replica", () => {
+  test("the sibling checker detects an overwritten value that reappears on a replica", () => {
     plantIn((history, random) => {
       const puts = history.answered.filter(({ version }) => version && version.past.size > 1);
       const put = pick(puts, random);
@@ -184,7 +192,10 @@ describe(`${COUNT} planted faults are found`, () => {
   });
 });
 
-/** Changes what one get returned; `over` is a value that something in it had seen. */
+/**
+ * Corrupts the result of one get. `change` receives the returned values, and a value that one of
+ * them overwrote.
+ */
 function brokenSet(
   history: CausalHistory,
   random: Random,

@@ -1,14 +1,14 @@
-// Histories of a correct store that keeps siblings: one copy of each key, to which every operation
-// applies at a moment between its invocation and its end. Clients are sessions that read, write
-// with the context of their last read or without one, and delete. What the store holds at every
-// moment is kept, with the pasts that the store itself knows, so that a test can plant a fault and
-// be sure that it is one.
+// Generates histories of a correct store that keeps siblings. The store has one copy of each key,
+// and every operation takes effect at some point between its invocation and its completion. Each
+// client is a session that reads, writes (with the context of its last read, or without a context),
+// and deletes. The generator records every state of the store and the true causal past of every
+// version, so that a test can inject a fault and be sure that it is a real violation.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { ReplicaState } from "../../../cluster/checking/lost-writes.ts";
 import type { RandomStream } from "../../../cluster/runtime.ts";
 
-/** A value and all that it had seen, itself among it. */
+/** A value and its causal past, which includes the value itself. */
 export interface Version {
   readonly value: string;
   readonly past: ReadonlySet<string>;
@@ -18,17 +18,17 @@ type State = readonly Version[];
 
 export interface Answered {
   readonly event: HistoryEvent;
-  /** Position of its invocation and of its end. */
+  /** The indexes of the operation's invocation (`call`) and completion (`end`) in the history. */
   readonly call: number;
   readonly end: number;
-  /** Of a put: its version. */
+  /** For a put, the version that it wrote. */
   readonly version?: Version;
 }
 
 export interface CausalHistory {
   readonly events: HistoryEvent[];
   readonly answered: readonly Answered[];
-  /** By key, every state that the store was in, in order. */
+  /** For each key, all states that it has had, in order. */
   readonly states: ReadonlyMap<string, readonly State[]>;
   readonly final: Map<string, ReplicaState[]>;
 }
@@ -74,12 +74,12 @@ class CausalStore {
   readonly states = new Map<string, State[]>();
   readonly #random: RandomStream;
   readonly #options: CausalOptions;
-  /** By session and key: the last context, and what it covers. */
+  /** The latest context and the values that it covers, by session and key. */
   readonly #contexts = new Map<string, { name: string; past: ReadonlySet<string> }>();
-  /** By session. */
+  /** The operation in progress, by session. */
   readonly #running: (Running | undefined)[];
   readonly #processes: number[];
-  /** Those that ended in info, and may still take effect. */
+  /** Operations that ended with an unknown outcome (`info`), and may still take effect. */
   readonly #ghosts: Running[] = [];
   #begun = 0;
 
@@ -152,7 +152,8 @@ class CausalStore {
     const event = this.#emit(one, "ok");
     const version = one.f === "put" ? { version: one.version } : {};
     this.answered.push({ event, call: one.call, end, ...version });
-    // A put without a context gives one that says nothing of what was read before.
+    // The context returned by a write without a context does not cover the session's earlier reads,
+    // so the session keeps its previous context.
     if (one.f !== "get" && one.ctxIn === undefined) return;
     const name = `${one.session} ${one.key}`;
     const known = one.f === "get" ? [] : [...(this.#contexts.get(name)?.past ?? [])];
@@ -183,7 +184,7 @@ class CausalStore {
   }
 }
 
-/** The history with another answer to one get. */
+/** Returns the events with a different result for the get that completes at index `end`. */
 export function withAnswer(
   { events }: CausalHistory,
   end: number,

@@ -2,13 +2,13 @@ import { expect, test } from "vitest";
 import { ConfigurationMemo, OperationSet } from "../../../cluster/checking/configurations.ts";
 import { Random } from "../../../workloads/random.ts";
 
-test("a set of operations keeps its bounds, and its hash depends on its members alone", () => {
+test("an OperationSet tracks its bounds, and its hash depends only on its members", () => {
   for (const size of [0, 1, 31, 32, 33, 64, 200]) {
     const random = new Random(size);
     const set = new OperationSet(size);
     const members = new Set<number>();
     for (let round = 0; round < 2000 && size > 0; round++) {
-      // At first mostly additions, so that whole words fill up, later mostly removals.
+      // Early rounds mostly add, so that entire 32-bit words fill up. Later rounds mostly remove.
       const i = random.nextBelow(size);
       if (members.has(i) === random.nextBelow(2000) > round) continue;
       if (members.delete(i)) set.remove(i);
@@ -26,7 +26,7 @@ test("a set of operations keeps its bounds, and its hash depends on its members 
   }
 });
 
-/** A set with the members, and a hash that another wants. */
+/** Creates a set with the given members, and overrides its hash. */
 function setOf(members: readonly number[], hash: number): OperationSet {
   const set = new OperationSet(100);
   for (const member of members) set.add(member);
@@ -35,9 +35,9 @@ function setOf(members: readonly number[], hash: number): OperationSet {
 }
 
 test.each([
-  ["hashes as they are", false],
-  ["one hash for everything", true],
-])("a memo knows what it has seen: %s", (_, collide) => {
+  ["with well-distributed hashes", false],
+  ["when all hashes collide", true],
+])("the memo recognises exactly the configurations added before, %s", (_, collide) => {
   const random = new Random(7);
   const memo = new ConfigurationMemo();
   const seen = new Set<string>();
@@ -47,7 +47,7 @@ test.each([
     const optional = draw();
     const state = random.nextBelow(collide ? 5 : 2000);
     const name = `${required} ${optional} ${state}`;
-    // The memo mixes the state into the hash: this undoes it.
+    // The memo mixes the state into the hash. Cancel that out to force collisions.
     const first = setOf(required, 0);
     const second = setOf(optional, 0);
     if (collide) first.hash = Math.imul(state, 0x9e3779b1);

@@ -1,4 +1,4 @@
-// Goal: any text is edn, or refused with a line of it.
+// Fuzzes the edn reader: any text must either be parsed, or be rejected with a syntax error.
 
 import { test } from "vitest";
 import { EdnMap, type EdnValue, readEdn } from "../../../cluster/checking/edn.ts";
@@ -11,7 +11,7 @@ const HISTORY = `[{:process 0, :type :invoke, :f :write, :value [:x 3], :time 12
 {:process 1 :type :invoke :f :read :value [:x nil] :error "a \\"quote\\" \\u00e9\\n"}
 #jepsen.Op{:process 1 :type :ok :f :read :value [:x 3] :rest (1/2 true ##NaN #<object>)}]`;
 
-/** Whether all maps begin on a line of the text. */
+/** Returns true if the line number of every map is within the text. */
 function areWithin(values: readonly EdnValue[], lines: number): boolean {
   return values.every((value) => {
     if (value instanceof EdnMap) {
@@ -22,23 +22,27 @@ function areWithin(values: readonly EdnValue[], lines: number): boolean {
   });
 }
 
-test("any text is edn or refused", () => {
+test("arbitrary text is either parsed as edn or rejected", () => {
   fuzz({
     samples: [Buffer.from(HISTORY)],
     refusals: ["HISTORY_SYNTAX"],
     takes(input) {
       const text = Buffer.from(input).toString();
       const lines = text.split("\n").length;
-      if (!areWithin(readEdn(text), lines)) throw new Error("a map is on no line");
+      if (!areWithin(readEdn(text), lines))
+        throw new Error("the line number of a map is outside the text");
       return true;
     },
   });
 });
 
-test.each([true, false])("any text is a history or refused, keys apart: %s", (isIndependent) => {
-  fuzz({
-    samples: [Buffer.from(HISTORY)],
-    refusals: REFUSALS,
-    takes: (input) => takeHistory(input, "edn", isIndependent),
-  });
-});
+test.each([true, false])(
+  "arbitrary text is either parsed as a history or rejected (independent: %s)",
+  (isIndependent) => {
+    fuzz({
+      samples: [Buffer.from(HISTORY)],
+      refusals: REFUSALS,
+      takes: (input) => takeHistory(input, "edn", isIndependent),
+    });
+  },
+);

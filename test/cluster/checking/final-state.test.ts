@@ -1,11 +1,14 @@
-// Lost writes and sibling sets on short histories, with what replicas hold at the end.
+// Tests the lost-write and sibling checkers on short histories and the final state of the replicas.
 
 import { describe, expect, test } from "vitest";
 import { checkLostWrites, type ReplicaState } from "../../../cluster/checking/lost-writes.ts";
 import { type CausalOrder, checkSiblings } from "../../../cluster/checking/siblings.ts";
 import { historyOf } from "./build.ts";
 
-/** `1,2|1` is what two replicas hold of key x; empty for replicas that hold nothing. */
+/**
+ * Parses the final state of key x. `1,2|1` means that one replica holds the values 1 and 2, and
+ * another holds 1. An empty part is a replica without a value.
+ */
 function finalOf(text: string): Map<string, ReplicaState[]> {
   const replicas = text.split("|").map((values, i) => ({
     replica: `n${i + 1}`,
@@ -18,24 +21,30 @@ const BLIND = "a?put:x=1 a! b?put:x=2 b!";
 const CHAIN = "a?put:x=1 a!>c b?put:x=2<c b!";
 const DELETED = "a?put:x=1 a!>c b?delete:x<c b!";
 
-describe("with siblings", () => {
+describe("the lost-write checker, with siblings", () => {
   test.each([
-    ["both are held", BLIND, "1,2|1,2", 0, 0],
-    ["one is gone everywhere", BLIND, "2|2", 1, 1],
-    ["one is gone from one replica", BLIND, "1,2|2", 1, 0],
-    ["overwritten", CHAIN, "2|2", 0, 0],
-    ["the overwritten one alone", CHAIN, "1|1", 1, 1],
-    ["a write of unknown outcome may be gone", "a?put:x=1 a~", "|", 0, 0],
+    ["accepts two concurrent writes that both survive", BLIND, "1,2|1,2", 0, 0],
+    ["reports a write that is missing from all replicas", BLIND, "2|2", 1, 1],
+    ["reports a write that is missing from one replica", BLIND, "1,2|2", 1, 0],
+    ["accepts a missing write that was overwritten", CHAIN, "2|2", 0, 0],
+    ["reports replicas that hold only the overwritten value", CHAIN, "1|1", 1, 1],
+    ["accepts a missing write of unknown outcome", "a?put:x=1 a~", "|", 0, 0],
     [
-      "overwritten by one of unknown outcome that is gone",
+      "reports a write whose successor of unknown outcome is missing too",
       "a?put:x=1 a!>c b?put:x=2<c b~",
       "|",
       1,
       1,
     ],
-    ["deleted", DELETED, "|", 0, 0],
-    ["a delete that had not seen it", "a?put:x=1 a! b?delete:x b!", "|", 1, 1],
-    ["a deleted value is back", DELETED, "|1", 1, 0],
+    ["accepts a missing write that was deleted", DELETED, "|", 0, 0],
+    [
+      "reports a write removed by a delete that had not seen it",
+      "a?put:x=1 a! b?delete:x b!",
+      "|",
+      1,
+      1,
+    ],
+    ["reports a deleted value that reappears", DELETED, "|1", 1, 0],
   ])("%s", (_, text, final, violations, lostUpdates) => {
     const options = { conflicts: "siblings", final: finalOf(final) } as const;
     const verdict = checkLostWrites(historyOf(text), options);
@@ -43,7 +52,7 @@ describe("with siblings", () => {
     expect(verdict.lostUpdates).toBe(lostUpdates);
   });
 
-  test("a key that no replica holds", () => {
+  test("reports every write to a key that no replica holds", () => {
     const options = { conflicts: "siblings", final: new Map() } as const;
     const { violations } = checkLostWrites(historyOf(BLIND), options);
     expect(violations).toHaveLength(2);
@@ -52,7 +61,7 @@ describe("with siblings", () => {
     );
   });
 
-  test("the ledger excuses a loss, and only that", () => {
+  test("does not report a loss that is listed as excused, but still reports others", () => {
     const excused = [{ key: "x", value: "1" }];
     const options = { conflicts: "siblings", final: finalOf("|"), excused } as const;
     const verdict = checkLostWrites(historyOf(BLIND), options);
@@ -65,15 +74,21 @@ describe("with siblings", () => {
   });
 });
 
-describe("where the last write wins", () => {
+describe("the lost-write checker, with last-write-wins", () => {
   test.each([
-    ["one of two blind writes is a lost update", BLIND, "2|2", 0, 1],
-    ["an overwritten one is not", CHAIN, "2|2", 0, 0],
-    ["what was overwritten is back", CHAIN, "1|1", 1, 1],
-    ["nothing is left", BLIND, "|2", 2, 1],
-    ["nothing is left, after a delete", DELETED, "|", 0, 0],
-    ["nothing is left, after a delete that saw nothing", "a?put:x=1 a! b?delete:x b!", "|", 0, 1],
-    ["a deleted value is back", DELETED, "1|", 1, 0],
+    ["counts the loser of two blind writes as a lost update, not a violation", BLIND, "2|2", 0, 1],
+    ["does not count an overwritten value as a lost update", CHAIN, "2|2", 0, 0],
+    ["reports an overwritten value that reappears", CHAIN, "1|1", 1, 1],
+    ["reports a replica that holds no value", BLIND, "|2", 2, 1],
+    ["accepts empty replicas after a delete", DELETED, "|", 0, 0],
+    [
+      "counts a write removed by a blind delete as a lost update",
+      "a?put:x=1 a! b?delete:x b!",
+      "|",
+      0,
+      1,
+    ],
+    ["reports a deleted value that reappears", DELETED, "1|", 1, 0],
   ])("%s", (_, text, final, violations, lostUpdates) => {
     const options = { conflicts: "last-write-wins", final: finalOf(final) } as const;
     const verdict = checkLostWrites(historyOf(text), options);
@@ -81,7 +96,7 @@ describe("where the last write wins", () => {
     expect(verdict.lostUpdates).toBe(lostUpdates);
   });
 
-  test("a caller who knows the order finds an older write that won", () => {
+  test("reports an older write that won, if the caller supplies the order of writes", () => {
     const compare = (_: string, a: string, b: string) => Number(a) - Number(b);
     const options = { conflicts: "last-write-wins", compare } as const;
     const ofFinal = (final: string) =>
@@ -90,31 +105,36 @@ describe("where the last write wins", () => {
   });
 });
 
-describe("sibling sets", () => {
+describe("the sibling checker", () => {
   test.each([
-    ["concurrent writes", `${BLIND} a?get:x a!=1,2`, 0],
-    ["a value beside what it had seen", `${CHAIN} a?get:x a!=1,2`, 1],
-    ["a value twice", `${BLIND} a?get:x a!=1,1`, 1],
-    ["a value that nobody wrote", `${BLIND} a?get:x a!=3`, 1],
-    ["a value of a later write", "b?get:x b!=1 a?put:x=1 a!", 1],
-    ["a value of a write that never happened", "a?put:x=1 a- b?get:x b!=1", 1],
-    ["an old value alone is for other checkers", `${CHAIN} a?get:x a!=1`, 0],
+    ["accepts concurrent writes as siblings", `${BLIND} a?get:x a!=1,2`, 0],
+    ["reports a value returned with the value that it overwrote", `${CHAIN} a?get:x a!=1,2`, 1],
+    ["reports a duplicate value", `${BLIND} a?get:x a!=1,1`, 1],
+    ["reports a value that was never written", `${BLIND} a?get:x a!=3`, 1],
+    ["reports the value of a later write", "b?get:x b!=1 a?put:x=1 a!", 1],
+    ["reports the value of a failed write", "a?put:x=1 a- b?get:x b!=1", 1],
+    ["leaves a stale value without siblings to other checkers", `${CHAIN} a?get:x a!=1`, 0],
   ])("%s", (_, text, violations) => {
     expect(checkSiblings(historyOf(text)).violations).toHaveLength(violations);
   });
 
   test.each([
-    ["as they should be", CHAIN, "2|2", 0],
-    ["an overwritten value is back", CHAIN, "2|1", 1],
-    ["beside what had seen it", CHAIN, "1,2|2", 1],
-    ["a deleted value is back", DELETED, "1|", 1],
-    ["overwritten by a write of unknown outcome", "a?put:x=1 a!>c b?put:x=2<c b~", "1|2", 0],
-  ])("at the end: %s", (_, text, final, violations) => {
+    ["accepts replicas that hold the latest value", CHAIN, "2|2", 0],
+    ["reports an overwritten value that reappears", CHAIN, "2|1", 1],
+    ["reports a value held with the value that overwrote it", CHAIN, "1,2|2", 1],
+    ["reports a deleted value that reappears", DELETED, "1|", 1],
+    [
+      "accepts a value overwritten by a write of unknown outcome",
+      "a?put:x=1 a!>c b?put:x=2<c b~",
+      "1|2",
+      0,
+    ],
+  ])("in the final state, %s", (_, text, final, violations) => {
     const verdict = checkSiblings(historyOf(text), { final: finalOf(final) });
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
   });
 
-  test("the clocks of the servers are compared with what clients saw", () => {
+  test("reports server clocks that contradict the causal order that clients observed", () => {
     const text = `${CHAIN} c?put:x=3 c!`;
     const right: Record<string, CausalOrder> = { 12: "before", 13: "concurrent", 23: "concurrent" };
     const wrong = (changes: Record<string, CausalOrder>) => {
@@ -124,8 +144,8 @@ describe("sibling sets", () => {
     expect(wrong({})).toEqual([]);
     expect(wrong({ 12: "concurrent" })).toHaveLength(1);
     expect(wrong({ 13: "before" })).toEqual([
-      'the clocks say that the put "1" (line 1) is before to the put "3" (line 5), ' +
-        "and by what clients saw it is concurrent",
+      'the order of the put "1" (line 1) relative to the put "3" (line 5) is "before" by the ' +
+        'servers\' clocks, but "concurrent" by what clients observed',
     ]);
   });
 });

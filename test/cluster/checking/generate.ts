@@ -1,6 +1,7 @@
-// Histories with known verdicts. A correct one is linearizable by construction: each operation
-// takes effect at a moment drawn between its invocation and its end. A planted one has one fault
-// that no order of its operations can explain, because every value is written once.
+// Generates histories with known verdicts. A correct history is linearizable by construction: each
+// operation takes effect at a random point between its invocation and its completion. A faulty
+// history has one injected fault that no order of its operations can explain, because every written
+// value is unique.
 
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { RandomStream } from "../../../cluster/runtime.ts";
@@ -52,7 +53,7 @@ export function generateLinearizable(random: RandomStream, options: GeneratorOpt
     const kind = random.nextBelow(options.withCas ? 4 : 3);
     const fresh = `v${asked++}`;
     const f = kind < 1 ? "put" : kind < 3 ? "get" : "cas";
-    // A guess at the value, which often is right.
+    // The cas expects the current value, which often still matches when it takes effect.
     const cas: [string | null, string] = [store.get(key) ?? null, fresh];
     const value = f === "put" ? fresh : f === "cas" ? cas : undefined;
     const process = processOf[slot]!;
@@ -77,7 +78,7 @@ export function generateLinearizable(random: RandomStream, options: GeneratorOpt
     } else if (!operation.isDone) {
       takeEffect(operation);
     } else {
-      // A cas that found another value changed nothing: to our format it did not happen.
+      // A cas that found a different value changed nothing, so this format records it as failed.
       emit(operation, operation.matched ? "ok" : "fail");
       running[slot] = undefined;
     }
@@ -94,11 +95,11 @@ interface Completed {
 export type Fault = "stale read" | "read of the future" | "dropped write";
 
 /**
- * The same history with one fault, or undefined where it has no room for it:
- *  - stale read: a read returns a value whose write was over before another write began, which was
- *    over before the read began;
- *  - read of the future: a read returns the value of a write that began after the read was over;
- *  - dropped write: at the end, alone, a write is acknowledged and then not read.
+ * Returns the history with one injected fault, or undefined if it has no suitable operations:
+ *  - stale read: a read returns a value that was overwritten by a later write, which completed
+ *    before the read began;
+ *  - read of the future: a read returns the value of a write that began after the read completed;
+ *  - dropped write: after all other operations, a write is acknowledged but a later read misses it.
  */
 export function plantFault(
   events: readonly HistoryEvent[],
@@ -149,7 +150,7 @@ function completedOf(events: readonly HistoryEvent[]): Completed[] {
   return done;
 }
 
-/** Appends: a write that is acknowledged, and a read that returns what `old` wrote. */
+/** Appends an acknowledged write, followed by a read that returns the value that `old` wrote. */
 function dropWrite(events: readonly HistoryEvent[], old: HistoryEvent): HistoryEvent[] {
   const process = 1 + Math.max(...events.map((event) => event.process));
   const at = { index: 0, time: events.length, process, key: old.key };

@@ -7,17 +7,18 @@ import { errorOf, judge, judgeTuples, log, REFUSALS, takeHistory } from "./judge
 describe("jepsen-log", () => {
   const start = ["0\t:invoke\t:write\t1", "0\t:ok\t:write\t1"];
 
-  test("a failed cas saw another value", () => {
+  test("a failed cas implies that the register held a different value", () => {
     const cas = (value: string) => ["1 :invoke :cas [1 2]", `1 :fail :cas ${value}`];
     expect(judge(log(...start, ...cas("[1 2]")), "jepsen-log")).toBe(false);
     expect(judge(log("1 :invoke :cas [1 2]", "1 :fail :cas [1 2]"), "jepsen-log")).toBe(true);
-    // One that timed out saw nothing.
+    // A cas that timed out implies nothing about the value.
     const after = ["2 :invoke :read nil", "2 :ok :read 2"];
     expect(judge(log(...start, ...cas(":timed-out"), ...after), "jepsen-log")).toBe(true);
   });
 
   test.each([
-    // The register holds 1, and the cas expected 1: only one that saw something else is wrong.
+    // The register holds 1 and the cas expects 1, so the history is not linearizable if the error
+    // means that the cas found a different value.
     ["", false],
     [":precondition-failed", false],
     ['[:precondition-failed "current value is not 1"]', false],
@@ -44,7 +45,7 @@ describe("jepsen-log", () => {
     ["sql: OK 1 row val 4", true],
     [":what-is-this", true],
     ["100% full", true],
-  ])("a cas that failed with %j", (error, isRight) => {
+  ])("after a cas that failed with %j, linearizable is %s", (error, isRight) => {
     for (const space of [" ", "\t"]) {
       const failed = ["1", ":fail", ":cas", "[1 2]", error].join(space);
       const text = log(...start, "1 :invoke :cas [1 2]", failed);
@@ -56,7 +57,7 @@ describe("jepsen-log", () => {
     }
   });
 
-  test("what nobody saw end may have run, although the log calls it failed", () => {
+  test("a cas that timed out may have taken effect, although the log marks it as failed", () => {
     const readAfter = (error: string) =>
       log(...start, "1 :invoke :cas [1 2]", `1 :fail :cas [1 2] ${error}`, "2 :invoke :read nil") +
       log("2 :ok :read 2");
@@ -64,7 +65,7 @@ describe("jepsen-log", () => {
     expect(judge(readAfter(":connection-refused"), "jepsen-log")).toBe(false);
   });
 
-  test("a cas that found no key says nothing when it expected none", () => {
+  test("a missing key is consistent with a cas that expected the initial value", () => {
     const cas = ["1 :invoke :cas [nil 2]", "1 :fail :cas [nil 2] :key-does-not-exist"];
     expect(judge(log(...cas), "jepsen-log")).toBe(true);
     const zero = parseHistory(log(...cas).replaceAll("nil", "0"), "jepsen-log");
@@ -72,7 +73,7 @@ describe("jepsen-log", () => {
     expect(checkRecordedHistory(zero, options).linearizable).toBe(true);
   });
 
-  describe("every layout that Jepsen and Maelstrom print", () => {
+  describe("parses every layout that Jepsen and Maelstrom print", () => {
     const events = (last: string) => [
       ["jepsen worker 0", "0\t:invoke\t:write\t1"],
       ["jepsen nemesis", ":nemesis\t:info\t:start\tnil"],
@@ -86,7 +87,7 @@ describe("jepsen-log", () => {
     test.each<[string, (last: string) => string]>([
       ["log4j", (last) => log(...events(last).map(([, event]) => event!))],
       [
-        "console until 2020, and Maelstrom",
+        "console (Jepsen until 2020, and Maelstrom)",
         (last) => {
           const line = (thread: string, logger: string, message: string) =>
             `INFO [2021-02-23 10:30:56,288] ${thread} - ${logger} ${message}`;
@@ -120,7 +121,7 @@ describe("jepsen-log", () => {
     });
   });
 
-  test("two tests in one log are two histories", () => {
+  test("rejects a log that contains two tests", () => {
     const core = "INFO  jepsen.core - Relative time begins now\n";
     const read = log("0 :invoke :read nil", "0 :ok :read nil");
     expect(judge(core + log(...start), "jepsen-log")).toBe(true);
@@ -128,7 +129,7 @@ describe("jepsen-log", () => {
     expect(errorOf(both, "jepsen-log")).toMatchObject({ code: "HISTORY_SYNTAX", line: 4 });
   });
 
-  test("an error may have several lines; what looks like an event is none of them", () => {
+  test("an error may span several lines, but a malformed event is still rejected", () => {
     const bare =
       "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tjava.io.IOException: gone\n\tat a.b(C.java:1)\n";
     const read = (value: string) => `1\t:invoke\t:read\tnil\n1\t:ok\t:read\t${value}\n`;
@@ -140,7 +141,7 @@ describe("jepsen-log", () => {
     expect(errorOf(`${bare}1`, "jepsen-log")).toMatchObject({ line: 4 });
   });
 
-  test("timeouts, unfinished operations, other loggers and the nemesis", () => {
+  test("handles timeouts, unfinished operations, other loggers and the nemesis", () => {
     const read = ["2 :invoke :read nil", "2 :ok :read 3", "2 :invoke :read nil"];
     const late = ["1 :invoke :write 3", "1 :info :write :timed-out"];
     const other = "WARN  jepsen.core - starting\n";
@@ -155,7 +156,7 @@ describe("jepsen-log", () => {
     expect(judge(text + log(...timedOut), "jepsen-log")).toBe(true);
   });
 
-  test("lines of newer versions, stacks of other loggers, errors after values", () => {
+  test("handles newer line formats, stack traces, and errors after values", () => {
     const dated = (line: string) =>
       `2024-01-02 10:11:12,123{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ${line}\n`;
     const stack = dated("x").replace(
@@ -191,25 +192,30 @@ describe("jepsen-log", () => {
     [`${log(...start)}what is this`, "HISTORY_SYNTAX", 3],
     [log("0 :invoke :acquire nil"), "HISTORY_MODEL", 1],
     ["INFO  jepsen.core - hello\n", "HISTORY_EMPTY", 1],
-  ])("refuses %.80j", (text, code, line) => {
+  ])("rejects %.80j", (text, code, line) => {
     expect(errorOf(text, "jepsen-log")).toMatchObject({ code, line });
   });
 });
 
-test.each([true, false])("any text is a log or refused, keys apart: %s", (isIndependent) => {
-  const events = [
-    ...["0 :invoke :write [7 1]", "0\t:ok\t:write\t[7 1]", ":nemesis :info :start nil"],
-    ...['1 :invoke :cas ["a b" [1 2]]', '1 :fail :cas ["a b" [1 2]] [:timeout "it is late"]'],
-    ...["2 :invoke :read [7 nil]", "2 :ok :read [7 1]", "3 :invoke :write [7 4]"],
-  ];
-  const written = log(...events.slice(0, 2));
-  const others = "INFO [2021-02-23 10:30:56,288] main - jepsen.core hello\n\tat a.b(C.java:1)\n";
-  const last = "2024-01-02 10:11:12,123{GMT}\tINFO\t[worker 0] jepsen.util: 3 :info :write [7 4]";
-  fuzz({
-    samples: [others + log(...events) + last, events.join("\n"), written].map((text) =>
-      Buffer.from(isIndependent ? text : text.replaceAll(/\[(?:7|"a b") (.*?)\]( |\n|$)/g, "$1$2")),
-    ),
-    refusals: REFUSALS,
-    takes: (input) => takeHistory(input, "jepsen-log", isIndependent),
-  });
-});
+test.each([true, false])(
+  "arbitrary text is either parsed as a log or rejected (independent: %s)",
+  (isIndependent) => {
+    const events = [
+      ...["0 :invoke :write [7 1]", "0\t:ok\t:write\t[7 1]", ":nemesis :info :start nil"],
+      ...['1 :invoke :cas ["a b" [1 2]]', '1 :fail :cas ["a b" [1 2]] [:timeout "it is late"]'],
+      ...["2 :invoke :read [7 nil]", "2 :ok :read [7 1]", "3 :invoke :write [7 4]"],
+    ];
+    const written = log(...events.slice(0, 2));
+    const others = "INFO [2021-02-23 10:30:56,288] main - jepsen.core hello\n\tat a.b(C.java:1)\n";
+    const last = "2024-01-02 10:11:12,123{GMT}\tINFO\t[worker 0] jepsen.util: 3 :info :write [7 4]";
+    fuzz({
+      samples: [others + log(...events) + last, events.join("\n"), written].map((text) =>
+        Buffer.from(
+          isIndependent ? text : text.replaceAll(/\[(?:7|"a b") (.*?)\]( |\n|$)/g, "$1$2"),
+        ),
+      ),
+      refusals: REFUSALS,
+      takes: (input) => takeHistory(input, "jepsen-log", isIndependent),
+    });
+  },
+);

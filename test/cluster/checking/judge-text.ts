@@ -1,4 +1,4 @@
-// Texts of histories, and what comes of judging them.
+// Helpers that parse the text of a history and check it for linearizability.
 
 import assert from "node:assert";
 import { HistoryError } from "../../../cluster/checking/history.ts";
@@ -22,32 +22,39 @@ export function errorOf(text: string, format: HistoryFormat, model: ModelName = 
     if (error instanceof HistoryError) return error;
     throw error;
   }
-  throw new Error("no error");
+  throw new Error("expected a HistoryError, but the history was accepted");
 }
 
-/** Reads any bytes as a history. Throws if an event of it cannot be judged. */
+/** Parses arbitrary bytes as a history, and asserts that all its events are well formed. */
 export function takeHistory(input: Uint8Array, format: HistoryFormat, independent = false): true {
   const text = Buffer.from(input).toString();
   const lines = text.split("\n").length;
   let before = 1;
   for (const event of parseHistory(text, format, { independent }).events) {
     const { line, process, key, value } = event;
-    assert(line >= before && line <= lines, `line ${line} of ${lines} after ${before}`);
-    assert(Number.isSafeInteger(process), `process ${process}`);
+    assert(
+      line >= before && line <= lines,
+      `event on line ${line} is out of order (previous: ` +
+        `${before}) or out of range (last: ${lines})`,
+    );
+    assert(Number.isSafeInteger(process), `process must be a safe integer, got ${process}`);
     assert.strictEqual(typeof key, "string");
     for (const scalar of Array.isArray(value) ? value : [value]) {
-      assert(Object(scalar) !== scalar && !Number.isNaN(scalar), `value ${scalar}`);
+      assert(
+        Object(scalar) !== scalar && !Number.isNaN(scalar),
+        `value must be a scalar other than NaN, got ${scalar}`,
+      );
     }
     before = line;
   }
   return true;
 }
 
-/** The errors by which a text may be refused before it is judged. */
+/** The error codes with which the parser may reject a text. */
 export const REFUSALS = ["SYNTAX", "EMPTY", "OPERATION", "VALUE", "ORDER", "MODEL"].map(
   (name) => `HISTORY_${name}`,
 );
 
-/** Lines of Jepsen's own logger. */
+/** Formats events as lines of Jepsen's logger. */
 export const log = (...lines: string[]) =>
   lines.map((line) => `INFO  jepsen.util - ${line}\n`).join("");

@@ -28,51 +28,89 @@ function verdictOf(text: string, model: ModelName = "cas-register") {
 
 describe("small histories", () => {
   test.each([
-    ["a read of nothing before any write", "a?get:x a!", true],
-    ["a read after a write", "a?put:x=1 a! a?get:x a!=1", true],
-    ["a stale read", "a?put:x=1 a! a?put:x=2 a! a?get:x a!=1", false],
-    ["a read beside a write sees it", "a?put:x=1 b?get:x b!=1 a!", true],
-    ["a read beside a write does not", "a?put:x=1 b?get:x b! a!", true],
-    ["two reads beside a write, new then old", "a?put:x=1 b?get:x b!=1 b?get:x b! a!", false],
-    // The two register examples of Porcupine, and how they differ: when the last read begins.
-    ["overlapping reads", "a?put:x=1 b?get:x c?get:x c! b!=1 a!", true],
-    ["reads in turn", "a?put:x=1 b?get:x b!=1 c?get:x c! a!", false],
-    ["an unknown write is seen", "a?put:x=1 a~ b?get:x b!=1", true],
-    ["an unknown write is not seen", "a?put:x=1 a~ b?get:x b!", true],
-    ["an unknown write is seen late", "a?put:x=1 a~ b?get:x b! b?get:x b!=1", true],
-    ["an unknown write is seen, then undone", "a?put:x=1 a~ b?get:x b!=1 b?get:x b!", false],
-    ["an unfinished write counts as unknown", "a?put:x=1 b?get:x b!=1 b?get:x b!=1", true],
-    ["a failed write never happens", "a?put:x=1 a- b?get:x b!=1", false],
-    ["a delete is a write of nothing", "a?put:x=1 a! a?delete:x a! a?get:x a!", true],
-    ["a delete that is not seen", "a?put:x=1 a! a?delete:x a! a?get:x a!=1", false],
-    ["a cas that matches", "a?put:x=1 a! a?cas:x=1,2 a! a?get:x a!=2", true],
-    ["a cas that cannot have matched", "a?put:x=1 a! a?cas:x=3,2 a!", false],
-    ["two cas on one value", "a?put:x=1 a! a?cas:x=1,2 b?cas:x=1,3 a! b!", false],
-    ["an unknown cas explains a read", "a?put:x=1 a! a?cas:x=1,2 a~ b?get:x b!=2", true],
-    ["a chain of unknown cas", "a?cas:x=1,2 a~ b?put:x=1 b~ c?get:x c!=2", true],
-    ["another key is another object", "a?put:x=1 a! a?get:y a!", true],
+    ["accepts an empty read before any write", "a?get:x a!", true],
+    ["accepts a read of the preceding write", "a?put:x=1 a! a?get:x a!=1", true],
+    ["rejects a stale read", "a?put:x=1 a! a?put:x=2 a! a?get:x a!=1", false],
+    ["accepts a read that sees a concurrent write", "a?put:x=1 b?get:x b!=1 a!", true],
+    ["accepts a read that misses a concurrent write", "a?put:x=1 b?get:x b! a!", true],
+    [
+      "rejects reads of the new and then the old value during a write",
+      "a?put:x=1 b?get:x b!=1 b?get:x b! a!",
+      false,
+    ],
+    // Porcupine's two register examples, which differ only in when the last read begins.
+    [
+      "accepts overlapping reads of the new and old value",
+      "a?put:x=1 b?get:x c?get:x c! b!=1 a!",
+      true,
+    ],
+    [
+      "rejects sequential reads of the new and old value",
+      "a?put:x=1 b?get:x b!=1 c?get:x c! a!",
+      false,
+    ],
+    ["accepts a write of unknown outcome that is seen", "a?put:x=1 a~ b?get:x b!=1", true],
+    ["accepts a write of unknown outcome that is not seen", "a?put:x=1 a~ b?get:x b!", true],
+    [
+      "accepts a write of unknown outcome that is seen late",
+      "a?put:x=1 a~ b?get:x b! b?get:x b!=1",
+      true,
+    ],
+    [
+      "rejects a write of unknown outcome that is seen and then vanishes",
+      "a?put:x=1 a~ b?get:x b!=1 b?get:x b!",
+      false,
+    ],
+    [
+      "treats an unfinished write as having an unknown outcome",
+      "a?put:x=1 b?get:x b!=1 b?get:x b!=1",
+      true,
+    ],
+    ["rejects a read of a failed write", "a?put:x=1 a- b?get:x b!=1", false],
+    ["accepts an empty read after a delete", "a?put:x=1 a! a?delete:x a! a?get:x a!", true],
+    ["rejects a read of a deleted value", "a?put:x=1 a! a?delete:x a! a?get:x a!=1", false],
+    ["accepts a cas that matches", "a?put:x=1 a! a?cas:x=1,2 a! a?get:x a!=2", true],
+    ["rejects a successful cas that cannot have matched", "a?put:x=1 a! a?cas:x=3,2 a!", false],
+    [
+      "rejects two successful cas operations on the same value",
+      "a?put:x=1 a! a?cas:x=1,2 b?cas:x=1,3 a! b!",
+      false,
+    ],
+    [
+      "accepts a read of a cas of unknown outcome",
+      "a?put:x=1 a! a?cas:x=1,2 a~ b?get:x b!=2",
+      true,
+    ],
+    [
+      "accepts a read that needs a put and a cas of unknown outcome",
+      "a?cas:x=1,2 a~ b?put:x=1 b~ c?get:x c!=2",
+      true,
+    ],
+    ["treats each key as a separate register", "a?put:x=1 a! a?get:y a!", true],
   ])("%s", (_, text, expected) => {
     expect(verdictOf(text)).toBe(expected);
   });
 
-  test("nothing at all", () => {
+  test("accepts an empty history", () => {
     const empty = checkLinearizability([], { model: "register" });
     expect(empty).toMatchObject({ linearizable: true, operations: 0, violations: [] });
   });
 
-  test("a violation names the key, the events and the operations around", () => {
+  test("a violation names the key, the events and the nearby operations", () => {
     const events = historyOf("a?put:y=9 a! a?put:x=1 a! a?put:x=2 a! b?get:x c?get:x c! b!=1");
     const { linearizable, violations } = checkLinearizability(events, { model: "register" });
     expect(linearizable).toBe(false);
     expect(violations).toHaveLength(1);
     expect(violations[0]!.key).toBe("x");
     expect(violations[0]!.events).toEqual(expect.arrayContaining([8, 9]));
-    expect(violations[0]!.message).toContain('no order of the operations of key "x" explains');
+    expect(violations[0]!.message).toContain(
+      'no valid order of the operations of key "x" includes',
+    );
     expect(violations[0]!.message).toContain("process 2 read nil");
-    expect(violations[0]!.message).toContain('leaves the value "2"');
+    expect(violations[0]!.message).toContain('ends with the value "2"');
   });
 
-  test("keys may hold something before the history", () => {
+  test("keys can have an initial value", () => {
     const initialOf = (text: string, initial: string | null) =>
       checkLinearizability(historyOf(text), { model: "cas-register", initial }).linearizable;
     expect(initialOf("a?get:x a!=7 a?get:y a!=7", "7")).toBe(true);
@@ -81,7 +119,7 @@ describe("small histories", () => {
     expect(initialOf("a?get:x a!", null)).toBe(true);
   });
 
-  test("several values at once are of no register", () => {
+  test("rejects a read with several values, which a register cannot return", () => {
     const events = historyOf("a?put:x=1 a! a?get:x a!=1,2");
     expect(() => checkLinearizability(events, { model: "register" })).toThrow(
       expect.objectContaining({ code: "HISTORY_MODEL", line: 4 }),
@@ -90,8 +128,9 @@ describe("small histories", () => {
 });
 
 /**
- * So many writers at once, and a read of what cannot be. One value is written twice, so that a read
- * does not tell its write, and every order must be tried.
+ * Returns a history with the given number of concurrent writers, and a read of a value that was
+ * never written. One value is written twice, so that a read does not identify its write and the
+ * checker must try every order.
  */
 function hardHistory(writers: number): string {
   const names = Array.from({ length: writers }, (_, i) => String.fromCharCode(97 + i));
@@ -100,8 +139,8 @@ function hardHistory(writers: number): string {
   return `${begin.join(" ")} z?get:x z!=99 ${ends.join(" ")}`;
 }
 
-describe("the bound", () => {
-  test("too many configurations are no verdict", () => {
+describe("the limit on search states", () => {
+  test("the verdict is unknown if the search exceeds the limit", () => {
     const events = historyOf(hardHistory(10));
     const options = { model: "register" as const, statesMax: 500 };
     const result = checkLinearizability(events, options);
@@ -109,7 +148,7 @@ describe("the bound", () => {
     expect(checkLinearizability(events, { model: "register" }).linearizable).toBe(false);
   });
 
-  test("a violation on an easy key is found although another key is hard", () => {
+  test("a violation on one key is found even if another key exceeds the limit", () => {
     const bad = "a?put:y=1 a! a?put:y=2 a! a?get:y a!=1";
     const events = historyOf(`${hardHistory(12)} ${bad}`);
     const result = checkLinearizability(events, { model: "register", statesMax: 3000 });
@@ -118,7 +157,7 @@ describe("the bound", () => {
   });
 });
 
-describe("very many writers of one key, whose values all differ", () => {
+describe("many concurrent writes of distinct values to one key", () => {
   const rounds = Array.from({ length: 200 }, (_, round) => {
     const names = "abcdefghijklmnopqrstuvw".split("");
     const writes = names.map((name, i) => `${name}?put:x=r${round}w${i}`);
@@ -126,27 +165,27 @@ describe("very many writers of one key, whose values all differ", () => {
     return `${writes.join(" ")} z?get:x z!=r${round}w7 ${ends.join(" ")}`;
   });
 
-  test("need no search", () => {
+  test("are checked without a search", () => {
     const result = checkLinearizability(historyOf(rounds.join(" ")), { model: "register" });
     expect(result).toMatchObject({ linearizable: true, states: 0, undecided: [] });
   });
 
-  test("and an old value that comes back is found, with what is against it", () => {
+  test("a stale read among them is reported with the operations that contradict it", () => {
     const late = "z?get:x z!=r50w7";
     const events = historyOf([...rounds, late].join(" "));
     const { linearizable, violations } = checkLinearizability(events, { model: "register" });
     expect(linearizable).toBe(false);
-    expect(violations[0]!.message).toMatch(/explains these together:\n.*read "r50w7"/s);
+    expect(violations[0]!.message).toMatch(/includes all of these:\n.*read "r50w7"/s);
     expect(violations[0]!.events.at(-1)).toBe(events.length);
   });
 });
 
-test("many operations of unknown outcome, seen or not, stay cheap", () => {
+test("many operations of unknown outcome need only a small search", () => {
   const events: string[] = [];
   const names = "abcdefghijklmnopqrstuvw".split("");
   for (const [i, name] of names.entries()) events.push(`${name}?put:x=${i % 3} ${name}~`);
   for (let i = 0; i < 60; i++) events.push(`z?get:x z!=${i % 3}`);
-  // 23 writes can explain 23 changes; 60 are too many.
+  // 23 writes can explain at most 23 changes of value, but the reads observe 60.
   const { linearizable, states } = checkLinearizability(historyOf(events.join(" ")), {
     model: "register",
   });
@@ -172,7 +211,7 @@ describe(`${COUNT} generated histories`, () => {
     withCas: seed % 2 === 0,
   });
 
-  test("that are linearizable by construction", () => {
+  test("are accepted if they are linearizable by construction", () => {
     for (let seed = 1; seed <= COUNT; seed++) {
       const events = generateLinearizable(new Random(seed), optionsOf(seed));
       const result = checkLinearizability(events, { model: "cas-register" });
@@ -181,7 +220,7 @@ describe(`${COUNT} generated histories`, () => {
   });
 
   const faults: readonly Fault[] = ["stale read", "read of the future", "dropped write"];
-  test.each(faults)("with a %s", (fault) => {
+  test.each(faults)("are rejected if they contain a %s", (fault) => {
     let planted = 0;
     for (let seed = 1; planted < COUNT; seed++) {
       const random = new Random(seed);
@@ -204,9 +243,9 @@ const OPERATIONS: Readonly<Record<ModelName, readonly OperationName[]>> = {
 };
 
 /**
- * Any history of up to six operations and few values, right or wrong.
+ * Generates a history of up to six operations on a few values. It may or may not be linearizable.
  *
- * @param areDistinct whether each write has a value of its own
+ * @param areDistinct whether every write has a unique value
  */
 function randomHistory(random: Random, model: ModelName, areDistinct = false): RecordedHistory {
   const count = 1 + random.nextBelow(6);
@@ -249,7 +288,7 @@ function randomHistory(random: Random, model: ModelName, areDistinct = false): R
   };
 }
 
-describe("agrees with trying every order", () => {
+describe("agrees with the brute-force checker", () => {
   const count = NIGHTLY ? 20_000 : 2500;
   test.each(Object.keys(OPERATIONS) as ModelName[])(
     `on ${count} small histories of a %s`,
@@ -257,7 +296,7 @@ describe("agrees with trying every order", () => {
       const verdicts = { true: 0, false: 0 };
       for (let seed = 1; seed <= count; seed++) {
         const history = randomHistory(new Random(seed), model);
-        // Some begin with a value that is also written and expected.
+        // Some histories have an initial value that operations also write and expect.
         const initial =
           seed % 3 > 0 || model === "mutex" || model === "set"
             ? undefined
@@ -269,7 +308,7 @@ describe("agrees with trying every order", () => {
         expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(wanted);
         verdicts[`${wanted}`]++;
       }
-      // Both must be common, or the agreement means little.
+      // Both verdicts must be common, or the agreement would mean little.
       expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(count / 10);
     },
   );
@@ -287,7 +326,7 @@ describe("agrees with trying every order", () => {
     expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(count / 10);
   });
 
-  test("on every history of three operations that are answered", () => {
+  test("on every history of three successful operations", () => {
     const kinds: [OperationName, RecordedEvent["value"]][] = [
       ["read", null],
       ["read", 0],
@@ -322,7 +361,7 @@ describe("agrees with trying every order", () => {
   });
 });
 
-/** The orders of a multiset. */
+/** Generates all distinct orderings of a multiset. */
 function* interleavings(items: readonly number[]): Generator<number[]> {
   if (items.length === 0) yield [];
   for (const item of new Set(items)) {
@@ -332,7 +371,7 @@ function* interleavings(items: readonly number[]): Generator<number[]> {
 }
 
 describe.skipIf(!vectors)("published histories (skipped without RINGBENCH_VECTORS)", () => {
-  test("are judged as their labels say", () => {
+  test("get the verdicts that their labels specify", () => {
     const dir = path.join(vectors!, "histories");
     const lines = fs.readFileSync(path.join(dir, "labels.tsv"), "utf8").trim().split("\n");
     expect(lines[0]).toBe("file\tmodel\tformat\tlinearizable");

@@ -7,7 +7,7 @@ const edn = (...events: string[]) => events.map((event) => `{${event}}`).join("\
 const jsonl = (...events: object[]) => events.map((event) => JSON.stringify(event)).join("\n");
 
 describe("edn", () => {
-  test("values", () => {
+  test("parses numbers, literals, strings, keywords, sets and tagged values", () => {
     const text =
       '(1 -2.5 3N 12345678901234567890) [nil true false] "a\\n\\u0041\\"" :a/b #{1} #x 5';
     const [list, vector, string, keyword, set, tagged] = readEdn(text);
@@ -18,7 +18,7 @@ describe("edn", () => {
     expect([set, tagged]).toEqual([[1], 5]);
   });
 
-  test("maps know their line; comments, commas and discarded forms are skipped", () => {
+  test("maps record their line; comments, commas and discarded forms are skipped", () => {
     const [map] = readEdn("; {:no 1}\n\n{:a 1, :b #_ [2 {}] {:c nil}, 5 6} ; end");
     expect(map).toBeInstanceOf(EdnMap);
     const { line, entries } = map as EdnMap;
@@ -30,16 +30,16 @@ describe("edn", () => {
   });
 
   test.each([
-    ["[1 2", 1, "ends too early"],
-    ['{:a\n "b', 2, "ends too early"],
-    ["[1}", 1, "has no place here"],
-    ["\n]", 2, "has no place here"],
+    ["[1 2", 1, "unexpected end of input"],
+    ['{:a\n "b', 2, "unexpected end of input"],
+    ["[1}", 1, "unexpected character"],
+    ["\n]", 2, "unexpected character"],
     ["{:a}", 1, "has no value"],
-    ["[1 %%]", 1, "is no value"],
+    ["[1 %%]", 1, "is not a valid edn value"],
     ['"\\q"', 1, "unknown escape"],
-    ["#_", 1, "missing"],
-    ["[".repeat(100_000), 1, "nested deeper"],
-  ])("refuses %.20j", (text, line, message) => {
+    ["#_", 1, "expected a value"],
+    ["[".repeat(100_000), 1, "nested more than"],
+  ])("rejects %.20j", (text, line, message) => {
     const error = errorOf(text, "edn");
     expect(error).toMatchObject({ code: "HISTORY_SYNTAX", line });
     expect(error.message).toContain(message);
@@ -50,7 +50,7 @@ describe("edn", () => {
   const read = ":process 1 :type :invoke :f :read :value nil";
   const nothing = ":process 1 :type :ok :f :read :value nil";
 
-  test("a vector, a list and a bare sequence are the same", () => {
+  test("a history may be a vector, a list or a bare sequence of events", () => {
     const events = edn(write, written, read, nothing);
     for (const text of [events, `[${events}]`, `(${events})`, `; a history\n[${events}]`]) {
       expect(judge(text, "edn")).toBe(false);
@@ -64,7 +64,7 @@ describe("edn", () => {
     expect(judge(events, "edn")).toBe(false);
   });
 
-  test("a failed operation never happened; an unfinished one stays open", () => {
+  test("a failed operation has no effect, and an unfinished one may take effect", () => {
     const failed = ":process 0 :type :fail :f :write :value 1";
     const seen = ":process 1 :type :ok :f :read :value 1";
     expect(judge(edn(write, failed, read, nothing), "edn")).toBe(true);
@@ -76,12 +76,12 @@ describe("edn", () => {
     expect(judge(edn(cas, casFailed), "edn")).toBe(true);
   });
 
-  test("numbers and texts are different values", () => {
+  test("a number and a string with the same digits are different values", () => {
     const text = ':process 1 :type :ok :f :read :value "1"';
     expect(judge(edn(write, written, read, text), "edn")).toBe(false);
   });
 
-  test("a text that is appended to, by key", () => {
+  test("the kv-append model appends to a separate string for each key", () => {
     const append = (key: string, type: string) =>
       `:process 0 :type ${type} :f :append :key "${key}" :value "a"`;
     const get = (type: string, value: string) =>
@@ -96,7 +96,7 @@ describe("edn", () => {
     expect(judge(edn(get(":invoke", "nil"), get(":ok", "nil")), "edn", "kv-append")).toBe(true);
   });
 
-  test("a mutex starts free", () => {
+  test("a mutex is initially unlocked", () => {
     const of = (process: number, type: string, f: string) =>
       `:process ${process} :type ${type} :f ${f} :value nil`;
     const take = (p: number) => [of(p, ":invoke", ":acquire"), of(p, ":ok", ":acquire")];
@@ -108,7 +108,7 @@ describe("edn", () => {
     expect(judge(edn(...take(0), ...unknown, ...take(1)), "edn", "mutex")).toBe(true);
   });
 
-  test("what no judge looks at may be anything that Clojure prints", () => {
+  test("fields that are not checked may contain anything that Clojure prints", () => {
     const others =
       String.raw`[##NaN \a \newline \( 1/2 0x1b2c sym/bol -> #'a/b #"\d\"" #<Foo bar@1f>] ` +
       '#object[java.lang.Object 0x1b "x"] {:via [{:type clojure.lang.ExceptionInfo}]}';
@@ -121,7 +121,7 @@ describe("edn", () => {
     expect(symbol).toMatchObject({ code: "HISTORY_VALUE", line: 1 });
   });
 
-  test("pairs of key and value are objects of their own, when one says so", () => {
+  test("with the independent option, each key of a [key value] pair is a register", () => {
     const at = (type: string, f: string, value: string) =>
       `:process 0 :type ${type} :f ${f} :value ${value}`;
     const wrote = (key: string) => [
@@ -173,7 +173,7 @@ describe("edn", () => {
     ["[1]", "HISTORY_SYNTAX", 1],
     ["", "HISTORY_EMPTY", 1],
     ["; nothing", "HISTORY_EMPTY", 1],
-  ])("refuses %.80j", (text, code, line) => {
+  ])("rejects %.80j", (text, code, line) => {
     expect(errorOf(text, "edn")).toMatchObject({ code, line });
   });
 });
@@ -190,14 +190,17 @@ describe("jsonl", () => {
   const written = at(1, { type: "ok", f: "put", value: "1" });
   const read = at(2, { type: "invoke", f: "get" });
 
-  /** `time:value`, as digits. */
+  /**
+   * Formats an event from `time:value`, keeping all digits of numbers that a double cannot
+   * represent.
+   */
   const wide = (text: string) => {
     const [time, value] = text.split(":");
     const f = value!.startsWith("[") ? "cas" : "put";
     return `{"time":${time},"process":0,"type":"invoke","f":"${f}","key":"x","value":${value}}`;
   };
 
-  test("values, siblings of one, and nothing", () => {
+  test("a read may return a value, a single sibling, or nothing", () => {
     const end = (rest: object) =>
       jsonl(write, written, read, at(3, { type: "ok", f: "get", ...rest }));
     expect(judge(end({ value: "1" }), "jsonl")).toBe(true);
@@ -211,9 +214,9 @@ describe("jsonl", () => {
     expect(errorOf(end({}), "jsonl")).toMatchObject({ code: "HISTORY_VALUE", line: 4 });
   });
 
-  test("an event without a process is told what it lacks", () => {
+  test("the error for an event without a process names the missing field", () => {
     const text = '{"client":1,"op":"set","key":"x","value":1}';
-    expect(errorOf(text, "jsonl").message).toContain('the event has no "process": add');
+    expect(errorOf(text, "jsonl").message).toContain('the event has no "process"; add');
   });
 
   test.each([
@@ -233,7 +236,7 @@ describe("jsonl", () => {
     [jsonl(at(0, { type: "invoke", f: "get", key: [3] })), "HISTORY_VALUE", 1],
     [jsonl({ ...write, key: "3" }, { ...written, key: 3 }), "HISTORY_VALUE", 2],
     [jsonl(at(0, { type: "invoke", f: "get", siblings: 3 })), "HISTORY_VALUE", 1],
-    // Two numbers that JSON.parse makes one: no verdict could be right.
+    // JSON.parse rounds such numbers, so distinct values could compare equal.
     [`${jsonl(write, written)}\n${wide("2:9007199254740993")}`, "HISTORY_VALUE", 3],
     [wide("0:[1,9007199254740993]"), "HISTORY_VALUE", 1],
     [jsonl(at(0, { type: "invoke", f: "get", process: 2 ** 53 })), "HISTORY_VALUE", 1],
@@ -243,11 +246,11 @@ describe("jsonl", () => {
     [`[${JSON.stringify(write)}]\nmore`, "HISTORY_SYNTAX", 1],
     [JSON.stringify([write, at(1, { f: "frob" })], null, 2), "HISTORY_VALUE", 11],
     ["\n\n", "HISTORY_EMPTY", 1],
-  ])("refuses %.80j", (text, code, line) => {
+  ])("rejects %.80j", (text, code, line) => {
     expect(errorOf(text, "jsonl")).toMatchObject({ code, line });
   });
 
-  test("an array of events, on any lines, with numbers as keys and a nemesis", () => {
+  test("accepts a JSON array in any layout, with numeric keys and nemesis events", () => {
     const key = 3;
     const kill = { process: "nemesis", type: "info", f: "kill", value: ["n1", { a: "]" }] };
     const end = (value: string) => at(3, { key, type: "ok", f: "get", value });
@@ -258,7 +261,7 @@ describe("jsonl", () => {
     }
   });
 
-  test("any text is a history or refused", () => {
+  test("arbitrary text is either parsed as a history or rejected", () => {
     const cas = { type: "invoke", f: "cas", value: [null, 2.5] };
     const siblings = { type: "ok", f: "get", siblings: ["1"], ctxOut: "c" };
     fuzz({
@@ -272,17 +275,17 @@ describe("jsonl", () => {
   });
 });
 
-test("every message tells the line and what to do", () => {
+test("error messages include the line number and advice", () => {
   const errors = [
     errorOf(edn(":process 0 :type :invoke :f :frob"), "edn"),
     errorOf(log("0 :ok :write 1"), "jepsen-log"),
     errorOf(log("0 :invoke :acquire nil"), "jepsen-log"),
   ];
   expect(errors.map(({ message }) => message)).toEqual([
-    'line 1: unknown operation "frob"; there are read, get, write, put, delete, cas, append, ' +
-      "acquire, release, add: correct it, or take the event out",
-    "line 1: process 0 ends a write (ok) that it never began: add the invocation",
-    "line 1: acquire is no operation of a cas-register, which has read, write, cas: " +
-      "choose another --model (mutex)",
+    'line 1: unknown operation "frob", expected one of read, get, write, put, delete, cas, ' +
+      "append, acquire, release, add; correct it, or remove the event",
+    "line 1: process 0 completes a write (ok) that it never invoked; add the invocation",
+    "line 1: the cas-register model does not support acquire, only read, write, cas; use " +
+      "another --model (mutex)",
   ]);
 });

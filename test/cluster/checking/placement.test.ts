@@ -1,4 +1,5 @@
-// The judge of placements on rings that are sound, and on each kind of ring that is not.
+// Tests the placement checker on valid rings, and on each kind of invalid ring. The properties P1
+// to P4 are defined in cluster/checking/placement.ts.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -37,31 +38,31 @@ const listsOf = (lists: readonly (readonly string[])[], missing: JudgedList["mis
 };
 
 describe("P1, ownership", () => {
-  test("holds", () => {
+  test("holds for a valid ring", () => {
     expect(checkOwnership(sound())).toEqual([]);
     expect(checkOwnership(sound({ tokens: [7], owners: [1] }))).toEqual([]);
   });
 
   test.each<[string, Partial<JudgedRing>]>([
-    ["no vnodes", { tokens: [], owners: [] }],
-    ["a token twice", { tokens: [1, 1, 2, 3] }],
-    ["tokens that fall", { tokens: [9, 8, 10, 11] }],
+    ["a ring without vnodes", { tokens: [], owners: [] }],
+    ["a duplicate token", { tokens: [1, 1, 2, 3] }],
+    ["tokens out of order", { tokens: [9, 8, 10, 11] }],
     ["a token outside the ring", { tokens: [1, 2, 3, 2 ** 32] }],
-    ["a fraction", { tokens: [1, 2.5, 3, 4] }],
-    ["an owner that is not there", { owners: [0, 1, 2, 4] }],
-    ["an owner too few", { owners: [0, 1, 2] }],
-    ["one id twice", { nodes: [...NODES.slice(0, 3), NODES[0]!] }],
-    ["a look-up that is one off at tokens", { lookup: (p) => sound().lookup((p + 1) % 2 ** 32) }],
-    ["a look-up that never wraps", { tokens: [1, 2, 3, 4], lookup: (p) => (p > 4 ? 3 : 0) }],
-  ])("does not: %s", (_, change) => {
+    ["a token that is not an integer", { tokens: [1, 2.5, 3, 4] }],
+    ["an owner that does not exist", { owners: [0, 1, 2, 4] }],
+    ["fewer owners than tokens", { owners: [0, 1, 2] }],
+    ["a duplicate node id", { nodes: [...NODES.slice(0, 3), NODES[0]!] }],
+    ["a lookup that is off by one at tokens", { lookup: (p) => sound().lookup((p + 1) % 2 ** 32) }],
+    ["a lookup that never wraps around", { tokens: [1, 2, 3, 4], lookup: (p) => (p > 4 ? 3 : 0) }],
+  ])("is violated by %s", (_, change) => {
     const problems = checkOwnership(sound(change));
     expect(problems.length).toBeGreaterThan(0);
     expect(new Set(problems.map(({ property }) => property))).toEqual(new Set(["P1"]));
   });
 });
 
-describe("P2, lists", () => {
-  test("hold", () => {
+describe("P2, preference lists", () => {
+  test("holds for valid lists", () => {
     expect(checkLists(sound(), { x: 2 }, listsOf(LISTS))).toEqual([]);
     const five = [..."abcd"].map((_, i) => [..."abcd".slice(i), ..."abcd".slice(0, i)]);
     const missing = [{ dc: "x", replicas: 1 }];
@@ -69,14 +70,14 @@ describe("P2, lists", () => {
   });
 
   test.each<[string, readonly string[], JudgedList["missing"]]>([
-    ["a node twice", ["a", "a"], []],
-    ["one rack where there are two", ["a", "c"], []],
-    ["too few", ["a"], []],
-    ["too many", ["a", "b", "c"], []],
-    ["a stranger", ["a", "z"], []],
-    ["somebody else first", ["b", "a"], []],
-    ["missing told that are not", ["a", "b"], [{ dc: "x", replicas: 1 }]],
-  ])("do not: %s", (_, list, missing) => {
+    ["a duplicate node", ["a", "a"], []],
+    ["nodes of one rack when two racks exist", ["a", "c"], []],
+    ["too few nodes", ["a"], []],
+    ["too many nodes", ["a", "b", "c"], []],
+    ["an unknown node", ["a", "z"], []],
+    ["a first node that is not the owner", ["b", "a"], []],
+    ["a false report of missing replicas", ["a", "b"], [{ dc: "x", replicas: 1 }]],
+  ])("is violated by %s", (_, list, missing) => {
     const problems = checkLists(sound(), { x: 2 }, (vnode) => {
       return vnode === 0 ? { nodes: list, missing } : { nodes: LISTS[vnode]!, missing: [] };
     });
@@ -85,7 +86,7 @@ describe("P2, lists", () => {
     for (const { message } of problems) expect(message).toContain("vnode 0");
   });
 
-  test("do not: missing that are not told, and of a centre that has no nodes", () => {
+  test("requires lists to report the missing replicas of a data centre without nodes", () => {
     expect(checkLists(sound(), { x: 2, y: 1 }, listsOf(LISTS))).toHaveLength(4);
     const told = listsOf(LISTS, [{ dc: "y", replicas: 1 }]);
     expect(checkLists(sound(), { x: 2, y: 1 }, told)).toEqual([]);
@@ -97,18 +98,18 @@ describe("P3, movement", () => {
   const four = sound({ ...even, epoch: 1 });
   const three = NODES.slice(0, 3);
 
-  test("a node leaves and its quarter goes to one: what has to move", () => {
+  test("holds if only the ranges of a leaving node move", () => {
     const after = sound({ ...even, nodes: three, owners: [0, 1, 2, 0] });
     expect(checkMovement(four, after, 0)).toEqual([]);
   });
 
-  test("two others change hands for nothing", () => {
+  test("is violated if two other ranges move needlessly, beyond the allowed slack", () => {
     const after = sound({ ...even, nodes: three, owners: [1, 0, 2, 0] });
     expect(checkMovement(four, after, 0.1)).toMatchObject([{ property: "P3" }]);
     expect(checkMovement(four, after, 0.5)).toEqual([]);
   });
 
-  test("every move counts, with other tokens too", () => {
+  test("counts all movement, even if the rings have different tokens", () => {
     const finer = sound({ tokens: [2 ** 29 - 1, ...even.tokens], owners: [1, 0, 1, 2, 3] });
     expect(checkMovement(four, finer, 0.1249)).toHaveLength(1);
     expect(checkMovement(four, finer, 0.125)).toEqual([]);
@@ -118,17 +119,17 @@ describe("P3, movement", () => {
 describe("P4, agreement", () => {
   const lists = listsOf(LISTS);
 
-  test("holds, or is not asked for", () => {
+  test("holds for equal rings, and does not apply to different epochs", () => {
     expect(checkAgreement(sound(), lists, sound(), lists)).toEqual([]);
     const other = sound({ epoch: 4, owners: [3, 2, 1, 0] });
     expect(checkAgreement(sound(), lists, other, lists)).toEqual([]);
   });
 
   test.each<[string, JudgedRing, (vnode: number) => JudgedList]>([
-    ["another token", sound({ tokens: [1, 2, 3, 4] }), lists],
-    ["another owner", sound({ owners: [0, 1, 2, 0] }), lists],
-    ["another order", sound(), listsOf([["a", "d"], ...LISTS.slice(1)])],
-  ])("does not: %s", (_, ring, listAt) => {
+    ["different tokens", sound({ tokens: [1, 2, 3, 4] }), lists],
+    ["a different owner", sound({ owners: [0, 1, 2, 0] }), lists],
+    ["a different preference list", sound(), listsOf([["a", "d"], ...LISTS.slice(1)])],
+  ])("is violated by %s", (_, ring, listAt) => {
     expect(checkAgreement(sound(), lists, ring, listAt)).toMatchObject([{ property: "P4" }]);
   });
 });

@@ -1,12 +1,12 @@
-// Histories of Jepsen's set tests, in all formats. Their verdicts are compared with brute force in
-// linearizability.test.ts.
+// Tests histories of Jepsen's set workload in all formats. linearizability.test.ts compares the
+// verdicts for sets with brute force.
 
 import { expect, test } from "vitest";
 import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import { parseHistory } from "../../../cluster/checking/parse-history.ts";
 import { errorOf, judge, log } from "./judge-text.ts";
 
-/** Three elements, the last of unknown outcome, and a final read. */
+/** Adds three elements, the last with an unknown outcome, and invokes a final read. */
 const ADDS = [
   ...["0 :invoke :add 0", "1 :invoke :add 1", "0 :ok :add 0", "1 :ok :add 1"],
   ...["2 :invoke :add 2", "2 :info :add 2 :timeout", "3 :invoke :read nil"],
@@ -20,25 +20,26 @@ test.each([
   ["#{0}", false],
   ["#{0 1 5}", false],
   ["nil", false],
-])("a final read of %s: %s", (read, isRight) => {
+])("after a final read of %s, linearizable is %s", (read, isRight) => {
   expect(judged(read)).toBe(isRight);
 });
 
-test("a violation names what was lost, and its lines", () => {
+test("a violation names the lost element and the lines of its operations", () => {
   const history = parseHistory(log(...ADDS, "3 :ok :read #{0}"), "jepsen-log");
   const { violations } = checkRecordedHistory(history, { model: "set" });
   expect(violations).toEqual([
     {
       key: "",
       message:
-        "no order explains these: the first had ended before the second began, which does not " +
-        "know of it\n  line 2-4: process 1 add 1\n  line 7-8: process 3 read [0]",
+        "no valid order includes all of these operations: the first operation ended before " +
+        "the second began, but the values read require the opposite order\n  line 2-4: " +
+        "process 1 add 1\n  line 7-8: process 3 read [0]",
       events: [2, 4, 7, 8],
     },
   ]);
 });
 
-test("edn and JSON", () => {
+test("checks set histories in edn and JSON", () => {
   const edn = (read: string) =>
     `{:process 0 :type :invoke :f :add :value 7}{:process 0 :type :ok :f :add :value 7}
      {:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value ${read}}`;
@@ -55,7 +56,7 @@ test("edn and JSON", () => {
   expect(judge(json([]), "jsonl", "set")).toBe(false);
 });
 
-test("what is no history of a set is refused", () => {
+test("rejects histories that are not valid for the set model", () => {
   const of = (...lines: string[]) => errorOf(log(...lines), "jepsen-log", "set");
   const twice = of("0 :invoke :add 1", "0 :ok :add 1", "0 :invoke :add 1");
   expect(twice).toMatchObject({ code: "HISTORY_VALUE", line: 3 });

@@ -1,4 +1,5 @@
-// Goal: of a long broken history the operations remain that show why, and none besides.
+// Minimising a long non-linearizable history must keep exactly the operations that demonstrate the
+// violation.
 
 import { expect, test } from "vitest";
 import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
@@ -23,7 +24,7 @@ class Register {
 const told = (events: readonly HistoryEvent[]) =>
   findMinimalViolation(events).map(({ invoke, completion }) => `${invoke.f} ${completion?.value}`);
 
-test("a stale read among a thousand operations needs the two writes, and no other read", () => {
+test("a stale read among 1,000 operations is reduced to two writes and that read", () => {
   const register = new Register();
   for (let i = 0; i < 250; i++) {
     register.run(1, "put", `w${i}`);
@@ -39,7 +40,7 @@ test("a stale read among a thousand operations needs the two writes, and no othe
   expect(second).toMatch(/^put w(1\d\d|2[0-4]\d)$/);
 });
 
-test("a value that vanished needs its write alone", () => {
+test("a vanished value is reduced to its write and the empty read", () => {
   const register = new Register();
   for (let i = 0; i < 20; i++) register.run(1, "get", null);
   register.run(1, "put", "w1");
@@ -47,7 +48,7 @@ test("a value that vanished needs its write alone", () => {
   expect(told(register.events)).toEqual(["put w1", "get null"]);
 });
 
-test("a delete that a read has seen stays beside it", () => {
+test("a deleted value that reappears is reduced to its write, the delete and the read", () => {
   const register = new Register();
   register.run(1, "put", "w1");
   register.run(1, "delete");

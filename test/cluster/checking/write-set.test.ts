@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { WriteSet } from "../../../cluster/checking/causality.ts";
 import { Random } from "../../../workloads/random.ts";
 
-test("does what a set of numbers does", () => {
+test("a WriteSet behaves like a Set of numbers", () => {
   for (const size of [1, 32, 33, 64, 150]) {
     const random = new Random(size);
     for (let round = 0; round < 300; round++) {

@@ -1,4 +1,4 @@
-// The numbers of a client's attempts.
+// Tests the request numbers that a client assigns to its attempts.
 
 import { describe, expect, test } from "vitest";
 import { getRequestSequence, SLOTS } from "../../../cluster/replication/request-table.ts";
@@ -8,8 +8,8 @@ import { bytes, ended, FakeCluster } from "./fake-cluster.ts";
 const KEY = bytes("key");
 const VALUE = bytes("value");
 
-describe("another attempt is sent", () => {
-  test("under a number that is a turn after all that were sent before", async () => {
+describe("a retry", () => {
+  test("gets a higher sequence number than all attempts sent before it", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, attemptsMax: 3 });
     const put = cluster.client.put("kv", KEY, VALUE);
     await cluster.advance(90);
@@ -22,7 +22,7 @@ describe("another attempt is sent", () => {
     );
     expect(new Set(numbers.map(getRequestSequence)).size).toBe(numbers.length);
     expect(cluster.client.pending).toBe(51);
-    // Any of them may answer; then all of them are closed.
+    // A response to any attempt completes the request, and releases all of its attempts.
     cluster.asked[51]!.answer();
     expect(await put).toMatchObject({ attempts: 3 });
     expect(cluster.client.pending).toBe(50);
@@ -32,7 +32,7 @@ describe("another attempt is sent", () => {
     expect(others.every(({ value }) => value !== undefined)).toBe(true);
   });
 
-  test("but not before answers are read that came while the process was busy", async () => {
+  test("is not sent before reading responses that arrived during a stall", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, timeoutMs: 2000 });
     const got = cluster.client.get("kv", KEY);
     await cluster.settle();
@@ -42,7 +42,7 @@ describe("another attempt is sent", () => {
     expect(await got).toMatchObject({ attempts: 1 });
   });
 
-  test("but not as long as there is not a number for it", async () => {
+  test("is delayed until a request slot is free", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100 });
     const put = ended(cluster.client.put("kv", KEY, VALUE));
     const gets = Array.from({ length: SLOTS - 1 }, () => ended(cluster.client.get("kv", KEY)));

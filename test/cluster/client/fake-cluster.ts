@@ -1,4 +1,4 @@
-// Nodes that do what a test says, a clock that it moves, and a client of them.
+// A real client connected to fake nodes. The test scripts their responses, and advances the clock.
 
 import type { ClientOptions, ClientRuntime } from "../../../cluster/client/options.ts";
 import { ClusterClient } from "../../../cluster/client.ts";
@@ -27,7 +27,10 @@ const utf8 = new TextEncoder();
 
 export const bytes = (text: string): Uint8Array => utf8.encode(text);
 
-/** The end of a promise, to be looked at while it may not have ended. */
+/**
+ * Returns an object that receives the promise's value or error, so that a test can check whether
+ * the promise has settled.
+ */
 export function ended<T>(promise: Promise<T>): { value?: T; error?: ClusterError } {
   const end: { value?: T; error?: ClusterError } = {};
   promise.then(
@@ -41,7 +44,7 @@ export function ended<T>(promise: Promise<T>): { value?: T; error?: ClusterError
   return end;
 }
 
-/** Planning takes its time. */
+/** Rings are cached, because planning one is slow. */
 const rings = new Map<string, Ring>();
 
 export function ringOf(nodes: readonly Partial<RingNode>[], keyspace: Keyspace = KV): Ring {
@@ -58,11 +61,14 @@ export function ringOf(nodes: readonly Partial<RingNode>[], keyspace: Keyspace =
   return ring;
 }
 
-/** What a node got, and how to answer it. */
+/** A request that a node received, with methods to respond to it. */
 export interface Asked {
   readonly node: NodeId;
   readonly message: ClientMessage;
-  /** Answers as that node: what is left out is as of a request that was done and found nothing. */
+  /**
+   * Responds as that node. Omitted fields default to those of a successful request that found no
+   * value.
+   */
   answer(parts?: Partial<AnswerMessage>): void;
   answerMany(parts?: Partial<ManyAnswerMessage>): void;
   raw(datagram: Uint8Array): void;
@@ -73,9 +79,11 @@ export class FakeCluster {
   readonly client: ClusterClient;
   /** All requests that reached a node, in order. */
   readonly asked: Asked[] = [];
-  /** Nodes that were asked for the ring. */
+  /** The nodes that received a request for the ring, in order. */
   readonly ringAsked: NodeId[] = [];
-  /** What each of them answers then; who is not in it is silent. */
+  /**
+   * The ownership that each node returns for such a request. Nodes without an entry do not respond.
+   */
   readonly told = new Map<NodeId, Ownership>();
   nowMs = 1000;
   readonly #network: LocalNetwork;
@@ -119,12 +127,12 @@ export class FakeCluster {
     return this.#timers.length;
   }
 
-  /** Lets everything happen that needs no time. */
+  /** Runs pending microtasks without advancing the clock. */
   async settle(): Promise<void> {
     for (let i = 0; i < 20; i++) await kept;
   }
 
-  /** Moves the clock on, timer by timer. */
+  /** Advances the clock, and fires the timers that become due, in order. */
   async advance(ms: number): Promise<void> {
     await this.settle();
     const untilMs = this.nowMs + ms;

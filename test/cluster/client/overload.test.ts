@@ -1,4 +1,4 @@
-// Ten times as many requests as nodes can answer, in virtual time.
+// Overloads the nodes with ten times the requests that they can serve, in virtual time.
 
 import { expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";
@@ -6,7 +6,10 @@ import { LoadLimit } from "../../../cluster/replication/request-table.ts";
 import { type Asked, bytes, FakeCluster } from "./fake-cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
-/** A request is read, and then has so many turns more, each behind all that came before. */
+/**
+ * A node first reads a request, and then processes it in STEPS steps. Each step is queued behind
+ * all earlier work.
+ */
 const READ_MS = 0.2;
 const TURNS = 3;
 const TURN_MS = 0.6;
@@ -17,11 +20,11 @@ const TIMEOUT_MS = 5000;
 interface Task {
   readonly asked: Asked;
   readonly sinceMs: number;
-  /** Left until the answer. */
+  /** The number of steps that remain before the response, including the initial read. */
   readonly turns: number;
 }
 
-/** One event loop, and the limit of a real node. */
+/** Models a node as one event loop with the load limit of a real node. */
 class BusyNode {
   readonly limit = new LoadLimit(4096);
   #tasks: Task[] = [];
@@ -54,7 +57,7 @@ class BusyNode {
   }
 }
 
-/** What became of the requests that ended in a second. */
+/** Counts the outcomes of the requests that completed in one second. */
 class Count {
   done = 0;
   refused = 0;
@@ -62,7 +65,7 @@ class Count {
   slowestRefusalMs = 0;
 }
 
-test("ten times as many requests as nodes can answer leave them as quick as before", async () => {
+test("nodes keep their throughput under a tenfold overload, and recover afterwards", async () => {
   const cluster = new FakeCluster(undefined, { timeoutMs: TIMEOUT_MS });
   const nodes = new Map(NODES.map((id) => [id, new BusyNode()]));
   let count = new Count();
@@ -102,7 +105,7 @@ test("ten times as many requests as nodes can answer leave them as quick as befo
     expect(other).toBe(0);
     expect(slowestRefusalMs).toBeLessThan(TIMEOUT_MS * 0.6);
   }
-  // Little of it has reached the nodes.
+  // The client sheds most of the excess load before it reaches the nodes.
   const shed = [...nodes.values()].reduce((sum, { limit }) => sum + limit.refused, 0);
   expect(shed).toBeLessThan(CAPACITY);
   for (let i = 0; i < 4; i++) await second(CAPACITY / 2);

@@ -1,4 +1,4 @@
-// A client that slept while the ring changed finds the cluster again, within its first request.
+// A client that was idle while the ring changed must learn the new ring during its first request.
 
 import { expect, test } from "vitest";
 import {
@@ -18,21 +18,24 @@ function ownershipOf(ids: readonly string[], epoch: number): Ownership {
   return foundingOwnership(DEFAULT_CLUSTER_NAME, ring, ids.slice(0, 3));
 }
 
-test.each([2, 4])("of its old nodes one is left, which is no replica; %i attempts", async (max) => {
-  const limits = { attemptTimeoutMs: 100, timeoutMs: 1000, attemptsMax: max };
-  const cluster = new FakeCluster(OLD, limits);
-  const got = ended(cluster.client.get("kv", KEY));
-  await cluster.settle();
-  // Those that have the key now are among those that the others know of.
-  cluster.told.set("n6", ownershipOf(["n4", "n5", "n6"], 9));
-  await cluster.advance(500);
-  expect(cluster.asked.at(-1)!.message.epoch).toBe(9);
-  cluster.asked.at(-1)!.answer();
-  await cluster.settle();
-  expect(got.value).toBeDefined();
-});
+test.each([2, 4])(
+  "finds the new ring if only a non-replica responds (%i attempts)",
+  async (max) => {
+    const limits = { attemptTimeoutMs: 100, timeoutMs: 1000, attemptsMax: max };
+    const cluster = new FakeCluster(OLD, limits);
+    const got = ended(cluster.client.get("kv", KEY));
+    await cluster.settle();
+    // Only n6 responds. It is not a replica of the key in the old ring, but it has the new ring.
+    cluster.told.set("n6", ownershipOf(["n4", "n5", "n6"], 9));
+    await cluster.advance(500);
+    expect(cluster.asked.at(-1)!.message.epoch).toBe(9);
+    cluster.asked.at(-1)!.answer();
+    await cluster.settle();
+    expect(got.value).toBeDefined();
+  },
+);
 
-test("each of its nodes knows a little more than the one before", async () => {
+test("retries beyond attemptsMax as long as each attempt finds a newer ring", async () => {
   const cluster = new FakeCluster(OLD, { attemptsMax: 2, backoffMs: 10 });
   const got = ended(cluster.client.get("kv", KEY));
   for (let epoch = 2; epoch < 12; epoch++) {
@@ -40,7 +43,7 @@ test("each of its nodes knows a little more than the one before", async () => {
     const { node, answer, message } = cluster.asked.at(-1)!;
     expect(message.epoch).toBe(epoch - 1);
     cluster.told.set(node, ownershipOf(["n1", "n2", "n3"], epoch));
-    answer({ error: { code: "CLUSTER_EPOCH", text: "another ring", fate: "not-done" } });
+    answer({ error: { code: "CLUSTER_EPOCH", text: "stale ring epoch", fate: "not-done" } });
     await cluster.advance(20);
   }
   cluster.asked.at(-1)!.answer();
@@ -48,7 +51,7 @@ test("each of its nodes knows a little more than the one before", async () => {
   expect(got.value).toMatchObject({ attempts: 11 });
 });
 
-test("when nobody knows more, no more attempts are made than it may", async () => {
+test("makes at most attemptsMax attempts if no node has a newer ring", async () => {
   const cluster = new FakeCluster(OLD, { attemptTimeoutMs: 100, timeoutMs: 1000, attemptsMax: 2 });
   const got = ended(cluster.client.get("kv", KEY));
   await cluster.advance(1100);

@@ -9,8 +9,8 @@ import { bytes, ended, FakeCluster, KV, ringOf } from "./fake-cluster.ts";
 const KEY = bytes("key");
 const VALUE = bytes("value");
 
-describe("whom it asks", () => {
-  test("replicas of the key, taking turns", async () => {
+describe("the choice of coordinator", () => {
+  test("rotates among the replicas of the key", async () => {
     const nodes = ["n1", "n2", "n3", "n4", "n5", "n6"].map((id) => ({ id }));
     const cluster = new FakeCluster(nodes);
     const lists = new PreferenceLists(cluster.ring, KV.replicas);
@@ -27,7 +27,7 @@ describe("whom it asks", () => {
     for (const { id } of nodes) expect(counts.get(id)).toBeGreaterThan(60);
   });
 
-  test("near ones first, far ones when all near ones were tried", async () => {
+  test("prefers local replicas, and uses remote ones after trying all local ones", async () => {
     const keyspace = createKeyspace({ name: "kv", replicas: { east: 2, west: 2 } });
     const nodes = ["e1", "e2", "e3", "w1", "w2", "w3"].map((id) => {
       return { id, dc: id.startsWith("e") ? "east" : "west" };
@@ -47,7 +47,7 @@ describe("whom it asks", () => {
     expect(await asked("LOCAL_QUORUM")).toBe("wwwwww");
   });
 
-  test("with route any: every node", async () => {
+  test('uses every node if the route is "any"', async () => {
     const nodes = ["n1", "n2", "n3", "n4", "n5"].map((id) => ({ id }));
     const cluster = new FakeCluster(nodes, { route: "any" });
     for (let i = 0; i < 5; i++) void cluster.client.get("kv", KEY);
@@ -56,22 +56,34 @@ describe("whom it asks", () => {
   });
 });
 
-describe("what cannot be is refused before anything is sent", () => {
+describe("invalid input is rejected before anything is sent", () => {
   const long = new Uint8Array(KV.keyBytesMax + 1);
   const small = createKeyspace({ name: "kv", replicas: { dc1: 3 }, valueBytesMax: 3 });
 
   const refused: [string, ClusterErrorCode, (cluster: FakeCluster) => Promise<unknown>][] = [
-    ["W over N", "CLUSTER_SETTINGS", ({ client }) => put(client, { count: 4 })],
+    ["W greater than N", "CLUSTER_SETTINGS", ({ client }) => put(client, { count: 4 })],
     ["R of 0", "CLUSTER_SETTINGS", ({ client }) => get(client, { count: 0 })],
     ["ANY for a read", "CLUSTER_SETTINGS", ({ client }) => get(client, { level: "ANY" })],
-    ["a level and a count", "CLUSTER_SETTINGS", ({ client }) => put(client, both)],
+    ["both a level and a count", "CLUSTER_SETTINGS", ({ client }) => put(client, both)],
     ["a timeout of 0", "CLUSTER_SETTINGS", ({ client }) => client.get("kv", KEY, { timeoutMs: 0 })],
     ["an unknown keyspace", "CLUSTER_KEYSPACE", ({ client }) => client.get("vk", KEY)],
-    ["a long key", "CLUSTER_LIMIT", ({ client }) => client.get("kv", long)],
-    ["a long key of many", "CLUSTER_LIMIT", ({ client }) => client.getMany("kv", [KEY, long])],
-    ["a long value", "CLUSTER_LIMIT", ({ client }) => client.put("kv", KEY, VALUE)],
-    ["a cas", "CLUSTER_KEYSPACE", ({ client }) => client.compareAndSet("kv", KEY, KEY, KEY)],
-    ["no keys a page", "CLUSTER_SETTINGS", ({ client }) => client.scanPage("kv", { pageKeys: 0 })],
+    ["an oversized key", "CLUSTER_LIMIT", ({ client }) => client.get("kv", long)],
+    [
+      "an oversized key in getMany",
+      "CLUSTER_LIMIT",
+      ({ client }) => client.getMany("kv", [KEY, long]),
+    ],
+    ["an oversized value", "CLUSTER_LIMIT", ({ client }) => client.put("kv", KEY, VALUE)],
+    [
+      "a cas on a keyspace that is not linearizable",
+      "CLUSTER_KEYSPACE",
+      ({ client }) => client.compareAndSet("kv", KEY, KEY, KEY),
+    ],
+    [
+      "a page size of 0",
+      "CLUSTER_SETTINGS",
+      ({ client }) => client.scanPage("kv", { pageKeys: 0 }),
+    ],
   ];
   const both = { level: "ONE", count: 1 } as const;
   type Client = FakeCluster["client"];
@@ -79,7 +91,7 @@ describe("what cannot be is refused before anything is sent", () => {
     client.put("kv", KEY, bytes("v"), { consistency });
   const get = (client: Client, consistency: object) => client.get("kv", KEY, { consistency });
 
-  test.each(refused)("%s: %s", async (_what, code, ask) => {
+  test.each(refused)("rejects %s with %s", async (_what, code, ask) => {
     const cluster = new FakeCluster(undefined, { keyspaces: [small] });
     const error = await ask(cluster).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(ClusterError);
@@ -89,7 +101,7 @@ describe("what cannot be is refused before anything is sent", () => {
     expect(cluster.timers).toBe(0);
   });
 
-  test("a level for a linearizable keyspace", async () => {
+  test("rejects a consistency level for a linearizable keyspace", async () => {
     const keyspace = createKeyspace({ ...KV, conflicts: "linearizable" });
     const { client } = new FakeCluster(undefined, { keyspaces: [keyspace] });
     const got = client.get("kv", KEY, { consistency: { level: "ONE" } });
@@ -97,16 +109,16 @@ describe("what cannot be is refused before anything is sent", () => {
   });
 
   test.each([
-    [{ dc: "nowhere" }, /no node is in data centre "nowhere": there are dc1/],
-    [{ timeoutMs: -1 }, /timeoutMs is -1/],
-    [{ attemptTimeoutMs: Number.NaN }, /attemptTimeoutMs is NaN/],
-    [{ attemptsMax: 17 }, /attemptsMax is 17: give an integer from 1 to 16/],
-    [{ backoffMs: 0 }, /backoffMs is 0/],
-  ])("a client with %j", (options, message) => {
+    [{ dc: "nowhere" }, /no node is in data centre "nowhere"; available data centres: dc1/],
+    [{ timeoutMs: -1 }, /timeoutMs must be .*, got -1/],
+    [{ attemptTimeoutMs: Number.NaN }, /attemptTimeoutMs must be .*, got NaN/],
+    [{ attemptsMax: 17 }, /attemptsMax must be an integer from 1 to 16, got 17/],
+    [{ backoffMs: 0 }, /backoffMs must be .*, got 0/],
+  ])("rejects the client options %j", (options, message) => {
     expect(() => new FakeCluster(undefined, options)).toThrow(message);
   });
 
-  test("a ring without the client's data centre leaves the old one in force", async () => {
+  test("rejects a ring without the client's data centre, and keeps the old ring", async () => {
     const cluster = new FakeCluster(undefined, { dc: "dc1" });
     const moved = createKeyspace({ name: "kv", replicas: { dc2: 1 } });
     const other = foundingOwnership("any", ringOf([{ id: "m1", dc: "dc2" }], moved), []);

@@ -1,4 +1,4 @@
-// A client leaves alone who does not answer.
+// A client temporarily avoids nodes that do not respond.
 
 import { expect, test } from "vitest";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
@@ -6,7 +6,10 @@ import { bytes, FakeCluster } from "./fake-cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-/** Whom a number of gets goes to, each answered at once but by those who are silent. */
+/**
+ * Sends six gets, and returns the nodes that received them. All nodes except those in `silent`
+ * respond immediately.
+ */
 async function askedBy(cluster: FakeCluster, silent: readonly string[]): Promise<string[]> {
   const asked: string[] = [];
   for (let i = 0; i < 6; i++) {
@@ -24,7 +27,7 @@ async function askedBy(cluster: FakeCluster, silent: readonly string[]): Promise
   return asked;
 }
 
-test("who did not answer is waited for once, and asked again after a while", async () => {
+test("an unresponsive node delays only one request, and is probed again later", async () => {
   const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, route: "any" });
   expect(new Set(await askedBy(cluster, []))).toEqual(new Set(NODES));
   const asked = await askedBy(cluster, ["n2"]);
@@ -34,19 +37,19 @@ test("who did not answer is waited for once, and asked again after a while", asy
   expect(await askedBy(cluster, [])).toContain("n2");
 });
 
-test("so is who says that it stops", async () => {
+test("a node that reports that it is shutting down is avoided too", async () => {
   const cluster = new FakeCluster(undefined, { backoffMs: 10, route: "any" });
   const got = cluster.client.get("kv", bytes("key"));
   await cluster.settle();
   const [{ node, answer }] = cluster.asked as [(typeof cluster.asked)[0]];
-  answer({ error: { code: "CLUSTER_CLOSED", text: "it stops", fate: "not-done" } });
+  answer({ error: { code: "CLUSTER_CLOSED", text: "shutting down", fate: "not-done" } });
   await cluster.advance(20);
   cluster.asked.at(-1)!.answer();
   expect(await got).toMatchObject({ attempts: 2 });
   expect(await askedBy(cluster, [])).not.toContain(node);
 });
 
-test("with nobody else left all are asked in turns", async () => {
+test("if all nodes are unresponsive, attempts rotate among them", async () => {
   const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, timeoutMs: 1000 });
   for (let round = 0; round < 2; round++) {
     const before = cluster.asked.length;
@@ -60,15 +63,18 @@ test("with nobody else left all are asked in turns", async () => {
   }
 });
 
-test("near ones that were still starting are asked again before the far ones go on", async () => {
+test("local nodes that were still starting are probed, and used once they are up", async () => {
   const keyspace = createKeyspace({ name: "kv", replicas: { east: 2, west: 2 } });
   const nodes = ["e1", "e2", "w1", "w2"].map((id) => {
     return { id, dc: id.startsWith("e") ? "east" : "west" };
   });
   const cluster = new FakeCluster(nodes, { keyspaces: [keyspace], dc: "west", backoffMs: 10 });
   const startedMs = cluster.nowMs + 300;
-  const error = { code: "CLUSTER_CLOSED", text: "it starts", fate: "not-done" } as const;
-  /** Whom one get goes to: near nodes refuse until they have started. */
+  const error = { code: "CLUSTER_CLOSED", text: "still starting", fate: "not-done" } as const;
+  /**
+   * Sends one get, and returns the initial of each contacted node's data centre. Local nodes reject
+   * requests until they have started.
+   */
   const askedByOne = async (): Promise<string> => {
     const before = cluster.asked.length;
     const got = cluster.client.get("kv", bytes("key"), { consistency: { level: "ONE" } });
@@ -85,7 +91,8 @@ test("near ones that were still starting are asked again before the far ones go 
       .join("");
   };
   expect(await askedByOne()).toBe("wwe");
-  // In between far ones alone: who refuses would only cost a pause.
+  // Until the next probe, only remote nodes are used: another rejection would just add a backoff
+  // delay.
   expect(await askedByOne()).toBe("e");
   await cluster.advance(100);
   expect(await askedByOne()).toBe("we");

@@ -1,4 +1,5 @@
-// What an acceptor makes of each ask, by the record that it has; on one voter, so that it may vote.
+// Tests how an acceptor responds to each request, depending on its stored record. The electorate
+// has a single voter, so the acceptor is always eligible to vote.
 
 import { describe, expect, test } from "vitest";
 import { Acceptor, RecordTable, VoteRecord } from "../../../cluster/consensus/acceptor.ts";
@@ -25,12 +26,12 @@ const at = (counter: number, step: number) => new Ballot(counter, "n1", counter,
 
 const probes: NodeProbes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
 
-/** An engine of one key whose puts are done when the test says so. */
+/** An engine with a single key, whose puts complete only when the test resolves them. */
 class SlowEngine {
   stored: Uint8Array | undefined;
   readonly pending: { resolve: () => void; reject: (error: unknown) => void }[] = [];
 
-  /** As of an engine that reads on another thread. */
+  /** Makes reads asynchronous, as in an engine that reads on another thread. */
   readsElsewhere = false;
 
   get(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
@@ -96,27 +97,32 @@ describe("an acceptor", () => {
   type Row = [
     what: string,
     before: VoteRecord | undefined,
-    ask: VoteRequest,
+    request: VoteRequest,
     after: VoteRecord | "refused",
   ];
   const rows: Row[] = [
     ["promises the first ballot", undefined, ask("prepare", at(5, 0)), promised],
-    ["promises a higher one", accepted, ask("prepare", at(8, 0)), later],
-    ["promises the same again", promised, ask("prepare", at(5, 0)), promised],
-    ["refuses a lower one", later, ask("prepare", at(7, 0)), "refused"],
-    ["accepts what it promised", promised, ask("accept", at(5, 1)), accepted],
-    ["accepts unasked what is above", undefined, ask("accept", at(5, 1)), accepted],
-    ["accepts the same again", accepted, ask("accept", at(5, 1)), accepted],
+    ["promises a higher ballot", accepted, ask("prepare", at(8, 0)), later],
+    ["repeats a promise for the same ballot", promised, ask("prepare", at(5, 0)), promised],
+    ["refuses to promise a lower ballot", later, ask("prepare", at(7, 0)), "refused"],
+    ["accepts the ballot that it promised", promised, ask("accept", at(5, 1)), accepted],
+    ["accepts a higher ballot without a prepare", undefined, ask("accept", at(5, 1)), accepted],
+    ["accepts the same proposal again", accepted, ask("accept", at(5, 1)), accepted],
     [
-      "accepts the next step",
+      "accepts the next step of a ballot",
       accepted,
       ask("accept", at(5, 2), other),
       new VoteRecord(at(5, 2), at(5, 2), other),
     ],
-    ["refuses below its promise", later, ask("accept", at(7, 1)), "refused"],
-    ["refuses an old step", accepted, ask("prepare", at(5, 0)), "refused"],
-    ["shows nothing of nothing", undefined, ask("peek"), nothing],
-    ["shows what it has", later, ask("peek"), later],
+    ["refuses to accept a ballot below its promise", later, ask("accept", at(7, 1)), "refused"],
+    [
+      "refuses an earlier step of the accepted ballot",
+      accepted,
+      ask("prepare", at(5, 0)),
+      "refused",
+    ],
+    ["responds to a peek with an empty record if it has none", undefined, ask("peek"), nothing],
+    ["responds to a peek with its record", later, ask("peek"), later],
   ];
   test.each(rows)("%s", async (_, before, it, after) => {
     const { acceptor, engine, answers } = open(before);
@@ -136,7 +142,7 @@ describe("an acceptor", () => {
     if (it.kind !== "peek") expect(engine.stored).toEqual(after.encode());
   });
 
-  test("tells of nothing that the disk does not have, not even to others", async () => {
+  test("does not respond to any node until the record is durable", async () => {
     const { acceptor, engine, answers } = open();
     acceptor.receive("n2", ask("accept", at(5, 1)));
     acceptor.receive("n3", ask("peek"));
@@ -149,7 +155,7 @@ describe("an acceptor", () => {
     expect(answers.map(({ accepted: it }) => it)).toEqual([at(5, 1), at(5, 1), at(5, 1)]);
   });
 
-  test("that had no space votes on, and one that failed otherwise never again", async () => {
+  test("keeps voting after a full disk, but stops for good after an I/O error", async () => {
     const { acceptor, engine, answers, errors } = open();
     acceptor.receive("n2", ask("prepare", at(5, 0)));
     engine.pending[0]!.reject(new EngineError("ENGINE_NO_SPACE", "full"));
@@ -170,7 +176,7 @@ describe("an acceptor", () => {
     expect(errors).toMatchObject([{ code: "ENGINE_IO" }]);
   });
 
-  test("looks at one ask after the other where reads take their time", async () => {
+  test("processes the requests for a key in order if reads are asynchronous", async () => {
     const { acceptor, engine, answers } = open(promised);
     engine.readsElsewhere = true;
     acceptor.receive("n2", ask("prepare", at(8, 0)));
@@ -186,7 +192,7 @@ describe("an acceptor", () => {
     expect(await acceptor.hasDurableRecord(text, key)).toBe(true);
   });
 
-  test("abstains under another plan, and where its record is damaged", () => {
+  test("abstains if the request's plan differs, or if its record is damaged", () => {
     const { acceptor, engine, answers } = open(accepted);
     acceptor.receive("n2", { ...ask("peek"), plan: electorate.plan + 1 });
     engine.stored = new Uint8Array([1, 0, 0, 0]);
@@ -196,7 +202,7 @@ describe("an acceptor", () => {
   });
 });
 
-test("a damaged record of votes is refused, or is that of another vote", () => {
+test("a damaged vote record is rejected, or decodes as another valid record", () => {
   const records = [
     new VoteRecord(at(2, 0), NO_BALLOT, undefined),
     new VoteRecord(at(2, 1), at(2, 0), state),

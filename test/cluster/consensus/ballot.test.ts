@@ -9,7 +9,7 @@ import {
 import { decodeAs, encodeAs } from "../../../cluster/wire/description.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Ascending. */
+/** Ballots in ascending order. */
 const ORDER = [
   NO_BALLOT,
   new Ballot(1, "a", 5, 0),
@@ -22,7 +22,7 @@ const ORDER = [
 ];
 
 describe("ballots", () => {
-  test("are in one order: counter, node, attempt, step", () => {
+  test("are ordered by counter, node, attempt and step", () => {
     for (const [i, a] of ORDER.entries()) {
       for (const [j, b] of ORDER.entries()) {
         expect(Math.sign(compareBallots(a, b)), `${i} and ${j}`).toBe(Math.sign(i - j));
@@ -30,19 +30,17 @@ describe("ballots", () => {
     }
   });
 
-  test("come back from their bytes", () => {
+  test("survive encoding and decoding", () => {
     for (const it of ORDER) expect(decodeAs(ballot, encodeAs(ballot, it))).toEqual(it);
   });
 
-  test("with a counter that leaves no room for the next are refused", () => {
+  test("are rejected when decoded if their counter exceeds 2^52", () => {
     const bytesOf = (counter: number) => encodeAs(ballot, new Ballot(counter, "a", 1, 0));
     expect(decodeAs(ballot, bytesOf(2 ** 52)).counter).toBe(2 ** 52);
-    expect(() => decodeAs(ballot, bytesOf(2 ** 52 + 1))).toThrow(
-      "beyond all that are ever reached",
-    );
+    expect(() => decodeAs(ballot, bytesOf(2 ** 52 + 1))).toThrow("the ballot counter exceeds 2^52");
   });
 
-  test("of a node are all different, also after it was started again", () => {
+  test("of a node are unique, even across restarts", () => {
     const seen = new Set<string>();
     for (let run = 0; run < 50; run++) {
       const source = new BallotSource("a", new Random(run));

@@ -1,4 +1,5 @@
-// One seed of the simulated registers: a cluster, its faults, its clients, and what judges say.
+// Runs one seed of the register simulation: it builds a cluster, injects faults, runs clients, and
+// checks the resulting history.
 
 import { checkLinearizability } from "../../../cluster/checking/linearizability.ts";
 import type { NodeId, RandomStream } from "../../../cluster/runtime.ts";
@@ -20,26 +21,31 @@ const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["kill", "kill-in-write", "power-loss", "blackout", "clock-jump"] as const),
 ];
 const KEYS = Array.from({ length: 10 }, (_, i) => `k${i}`);
-/** After the faults, so long until everybody looks at what is left, and then until the end. */
+/**
+ * The time from the end of the faults until the clients' final reads (RECOVERY_MS), and until the
+ * end of the run (QUIET_MS).
+ */
 const CALM_MS = 4000;
 const QUIET_MS = 9000;
 
 export interface ChaosResult {
-  /** What was violated, by checker. */
+  /** The violations, each prefixed with the name of its checker. */
   readonly violations: readonly string[];
   readonly marks: Readonly<Record<string, number>>;
   readonly faults: Readonly<Record<string, number>>;
   readonly operations: number;
   readonly digest: string;
   readonly events: number;
-  /** Of the plan, completed. */
+  /** The number of completed changes of the voters. */
   readonly changes: number;
 }
 
 export interface ChaosOptions {
-  /** A mistake that the registers make on purpose. */
+  /** The name of a bug to inject into the registers. */
   readonly planted?: string | undefined;
-  /** Five nodes, of which first three vote and then three others, to and fro. */
+  /**
+   * Uses five nodes, and repeatedly moves the voters between the first three and the last three.
+   */
   readonly changesPlan?: boolean;
 }
 
@@ -108,13 +114,18 @@ export async function runChaos(
   };
 }
 
-/** So many nodes from a place on that the key's number gives. */
+/**
+ * Returns the given number of consecutive nodes, starting at the index given by the key's number.
+ */
 function rotate(nodes: readonly NodeId[], key: string, voters: number): NodeId[] {
   const first = Number(key.slice(1));
   return Array.from({ length: voters }, (_, i) => nodes[(first + i) % nodes.length]!);
 }
 
-/** Disks are lost of a minority only: of one node, or of one or two of five voters. */
+/**
+ * Draws the faults of a run. Only a minority of voters lose their disks: at most one of three, or
+ * two of five.
+ */
 function drawChaos(
   random: RandomStream,
   nodes: readonly NodeId[],
@@ -138,9 +149,9 @@ function drawChaos(
 }
 
 /**
- * Another node misses what is written before the loss, and a third one is away soon after it, when
- * all are known to each other again: then a disk that votes on what it lost makes a majority with
- * the one that never had it.
+ * Draws two partitions around a disk loss. One node misses the writes before the loss, and another
+ * is cut off soon after the replacement disk has registered with its peers. If the replacement disk
+ * wrongly voted on lost keys, it would then form a majority with the node that missed the writes.
  */
 function drawSwing(
   random: RandomStream,

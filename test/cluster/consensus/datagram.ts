@@ -1,4 +1,4 @@
-// Datagrams of the scenarios: JSON, so that a trace can be read.
+// Encodes the datagrams of the simulated clients as JSON, so that traces are readable.
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -7,7 +7,10 @@ export function encodeMessage(message: object): Uint8Array {
   return encoder.encode(JSON.stringify(message));
 }
 
-/** Of bytes that `encodeMessage` made: the network delivers nothing else. */
+/**
+ * Decodes the output of `encodeMessage` without validation, since the simulated network does not
+ * corrupt datagrams.
+ */
 export function decodeMessage<Message>(datagram: Uint8Array): Message {
   return JSON.parse(decoder.decode(datagram)) as Message;
 }

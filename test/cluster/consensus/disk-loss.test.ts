@@ -1,4 +1,4 @@
-// Lost disks, one by one: what a new disk may say, when it may say it, and how it is filled again.
+// Scripted disk losses: when a replacement disk may vote, and how it recovers the lost records.
 
 import { describe, expect, test } from "vitest";
 import { SmallCluster } from "./small-cluster.ts";
@@ -11,9 +11,9 @@ async function fill(cluster: SmallCluster, value: string, keys = KEYS): Promise<
   for (const key of keys) expect(await cluster.put("n1", key, `${value}-${key}`)).toBe("done");
 }
 
-describe("a lost disk", () => {
-  test("is filled again, so that all can be lost in turn", async () => {
-    // More keys than a page of a list has.
+describe("after a disk loss", () => {
+  test("the replacement is refilled, so all disks can be lost one after another", async () => {
+    // More keys than fit in one page of a key listing.
     const keys = Array.from({ length: 150 }, (_, i) => `k${i}`);
     const world = await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await fill(cluster, "a", keys);
@@ -21,14 +21,17 @@ describe("a lost disk", () => {
         cluster.machine(node).loseDisk();
         await cluster.sleep(100);
         await cluster.restart(node);
-        await cluster.until(`${node} is whole`, () => cluster.registers(node).isComplete);
+        await cluster.until(
+          `${node} has recovered all keys`,
+          () => cluster.registers(node).isComplete,
+        );
       }
       for (const key of keys) expect(await cluster.get("n2", key)).toBe(`a-${key}`);
     });
     expect(world.probes.marks()["consensus walked a peer"]).toBeGreaterThanOrEqual(12);
   });
 
-  test("does not make a majority with a voter that missed the write", async () => {
+  test("the new disk forms no majority with a voter that missed the write", async () => {
     const options = { seed, nodes: NODES, hasPeers: false };
     const script = async (cluster: SmallCluster): Promise<void> => {
       await fill(cluster, "a");
@@ -38,10 +41,10 @@ describe("a lost disk", () => {
       await cluster.sleep(10);
       await cluster.restart("n3");
       await cluster.restart("n1");
-      // n1 becomes known to both, and is asked for one key, which it gets back.
+      // n1 registers its new disk with both peers, and recovers k0 because of this read.
       expect(await cluster.get("n1", "k0")).toBe("b-k0");
       cluster.machine("n2").kill();
-      // The only one that has the last write of the others is away.
+      // n2 is now down, and it is the only node that has the last writes of the other keys.
       for (const key of KEYS.slice(1, 4)) {
         expect(await cluster.get("n3", key)).toBe("CLUSTER_TIMEOUT not-done");
       }
@@ -54,7 +57,7 @@ describe("a lost disk", () => {
     await expect(planted).rejects.toThrow("a-k1");
   });
 
-  test("is not whole while a listed key cannot be had back", async () => {
+  test("the new disk stays incomplete while a listed key cannot be recovered", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await fill(cluster, "a");
       cluster.machine("n3").kill();
@@ -65,26 +68,26 @@ describe("a lost disk", () => {
       await cluster.restart("n3");
       await cluster.restart("n1");
       const knownTo = () => cluster.world.probes.marks()["consensus disk after another"] ?? 0;
-      await cluster.until("n1 is known", () => knownTo() === 2);
-      // n2 lists what it has, but n1 needs n3 as well to have it back.
+      await cluster.until("both peers have registered the new disk of n1", () => knownTo() === 2);
+      // n2 lists its keys, but n1 also needs n3 to recover them.
       cluster.machine("n3").kill();
       await cluster.sleep(4000);
       cluster.machine("n2").kill();
-      // What n2 said still counts until n1 asks anew.
+      // n2's key listing remains valid until n1 requests a new listing.
       await cluster.sleep(4000);
       await cluster.restart("n3");
       await cluster.sleep(4000);
       expect(await cluster.get("n3", "only")).toBe("CLUSTER_TIMEOUT not-done");
       expect(await cluster.get("n3", "k0")).toBe("CLUSTER_TIMEOUT not-done");
       await cluster.restart("n2");
-      await cluster.until("n1 is whole", () => cluster.registers("n1").isComplete);
+      await cluster.until("n1 has recovered all keys", () => cluster.registers("n1").isComplete);
       cluster.machine("n2").kill();
       expect(await cluster.get("n3", "only")).toBe("c");
       expect(await cluster.get("n3", "k0")).toBe("b");
     });
   });
 
-  test("of a majority makes keys unavailable, never empty", async () => {
+  test("of a majority, keys become unavailable and never read as empty", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await fill(cluster, "a");
       for (const node of ["n1", "n2"]) cluster.machine(node).loseDisk();
@@ -98,13 +101,13 @@ describe("a lost disk", () => {
     });
   });
 
-  test("of a node that was filled again needs nobody for keys that are new", async () => {
+  test("a refilled node votes on new keys without consulting other voters", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await fill(cluster, "a");
       cluster.machine("n1").loseDisk();
       await cluster.sleep(10);
       await cluster.restart("n1");
-      await cluster.until("n1 is whole", () => cluster.registers("n1").isComplete);
+      await cluster.until("n1 has recovered all keys", () => cluster.registers("n1").isComplete);
       cluster.machine("n2").kill();
       expect(await cluster.put("n1", "new", "x")).toBe("done");
       cluster.machine("n3").kill();
@@ -114,7 +117,7 @@ describe("a lost disk", () => {
     });
   });
 
-  test("of two voters of five at a time is one of a minority", async () => {
+  test("on two of five voters at once, all keys stay available", async () => {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
     await SmallCluster.run({ seed, nodes }, async (cluster) => {
       await fill(cluster, "a");
@@ -123,7 +126,7 @@ describe("a lost disk", () => {
       for (const node of ["n1", "n4"]) await cluster.restart(node);
       for (const key of KEYS) expect(await cluster.get("n1", key)).toBe(`a-${key}`);
       await cluster.sleep(3000);
-      // Neither may take the word of the other for all that it lost.
+      // Neither new disk may rely on the other's key listing to cover the keys that it lost.
       for (const node of ["n1", "n4"]) expect(cluster.registers(node).isComplete).toBe(false);
       for (const node of ["n2", "n5"]) expect(cluster.registers(node).isComplete).toBe(true);
       cluster.machine("n2").kill();
@@ -134,7 +137,7 @@ describe("a lost disk", () => {
 });
 
 describe("a new cluster", () => {
-  test("begins to vote when everybody was up once, and then needs a majority", async () => {
+  test("starts voting once all nodes have been up, and then needs only a majority", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       for (const node of NODES) cluster.machine(node).loseDisk();
       for (const node of ["n1", "n2"]) await cluster.restart(node);
@@ -148,7 +151,7 @@ describe("a new cluster", () => {
     });
   });
 
-  test("of one node is a majority", async () => {
+  test("with a single node serves requests, and survives a power loss", async () => {
     await SmallCluster.run({ seed, nodes: ["n1"] }, async (cluster) => {
       expect(await cluster.get("n1", "k")).toBe(null);
       expect(await cluster.put("n1", "k", "a")).toBe("done");

@@ -1,4 +1,5 @@
-// Quorums by brute force: every set of voters of every size up to seven, alone and in a change.
+// Checks quorums by brute force: every subset of up to seven voters, both for a fixed group and
+// during a change of voters.
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
@@ -40,19 +41,22 @@ describe("an electorate", () => {
     [5, 3],
     [6, 4],
     [7, 4],
-  ])("of %i voters decides with %i", (count, majority) => {
+  ])("of %i voters has quorums of at least %i", (count, majority) => {
     const quorums = quorumsOf(new Electorate({ voters: NAMES.slice(0, count) }));
     expect(Math.min(...quorums.map(countBits))).toBe(majority);
     expect(quorums.every((mask) => countBits(mask) >= majority)).toBe(true);
   });
 
-  test.each(SHAPES)("of %j, and then %j: any two quorums meet", (voters, next) => {
-    const quorums = quorumsOf(new Electorate({ voters, next }));
-    for (const a of quorums) for (const b of quorums) expect(a & b).not.toBe(0);
-  });
+  test.each(SHAPES)(
+    "with voters %j and next voters %j has quorums that all intersect",
+    (voters, next) => {
+      const quorums = quorumsOf(new Electorate({ voters, next }));
+      for (const a of quorums) for (const b of quorums) expect(a & b).not.toBe(0);
+    },
+  );
 
   test.each(SHAPES)(
-    "of %j, and then %j: quorums of a change meet those around it",
+    "changing from %j to %j has joint quorums that intersect those of both groups",
     (voters, next) => {
       if (next.length === 0) return;
       const change = new Electorate({ voters, next });
@@ -68,13 +72,13 @@ describe("an electorate", () => {
   );
 
   test.each(SHAPES)(
-    "of %j, and then %j: what outlasts a member meets its quorums",
+    "with voters %j and next voters %j computes intersectsQuorumsWith correctly",
     (voters, next) => {
       const electorate = new Electorate({ voters, next });
       for (const index of electorate.members.keys()) {
         const own = 1 << index;
         const groups = [voters, next].filter((group) => group.includes(electorate.members[index]!));
-        // In one group alone a member was in quorums of that group, before or after the change.
+        // Before or after the change, the member was in quorums of each of its groups alone.
         const withIt = groups.flatMap((group) => {
           const masks = quorumsOf(new Electorate({ voters: group }));
           const places = [...group].sort().map((name) => electorate.indexOf(name));
@@ -91,14 +95,14 @@ describe("an electorate", () => {
     },
   );
 
-  test.each([1, 2, 3, 4, 5])("of %i voters, of whom some are gone for good", (count) => {
+  test.each([1, 2, 3, 4, 5])("of %i voters has safe quorums if some are lost for good", (count) => {
     const voters = NAMES.slice(0, count);
     const majority = Math.floor(count / 2) + 1;
     const before = quorumsOf(new Electorate({ voters }));
     for (let left = 1; left < 2 ** count; left++) {
       const gone = voters.filter((_, i) => ((left >>> i) & 1) === 0);
       const electorate = new Electorate({ voters, gone });
-      // By the places of before.
+      // Converts a mask over the remaining members to a mask over the original voters.
       const placed = (mask: number): number =>
         electorate.allNodes.reduce((sum, name, i) => {
           return sum | (((mask >>> i) & 1) << voters.indexOf(name));
@@ -121,7 +125,7 @@ describe("an electorate", () => {
     }
   });
 
-  test("has one plan, in whichever order its voters are told", () => {
+  test("has a plan hash that depends on its groups, but not on the order of voters", () => {
     const plan = new Electorate({ voters: ["n1", "n2", "n3"] }).plan;
     expect(new Electorate({ voters: ["n3", "n1", "n2"] }).plan).toBe(plan);
     const others = [
@@ -136,7 +140,7 @@ describe("an electorate", () => {
     for (const it of plans) expect(Number.isSafeInteger(it) && it < 2 ** 52).toBe(true);
   });
 
-  test("has another roll for every disk of every member", () => {
+  test("has a different disk hash (roll) for every combination of disk ids", () => {
     const electorate = new Electorate({ voters: ["n1", "n2", "n3"] });
     const rolls = new Set<number>();
     const disks = [1, 2, 2 ** 32, 2 ** 32 + 1, 2 ** 48 - 1];

@@ -1,5 +1,6 @@
-// A try that comes when the register may have forgotten an earlier one of the same request: it is
-// not done, and says so. Clocks of nodes have no part in it.
+// Tests attempts that arrive when the register may have evicted the outcome of an earlier attempt
+// of the same request. Such an attempt is not applied, and fails with an error. The decision does
+// not depend on the nodes' wall clocks.
 
 import { describe, expect, test } from "vitest";
 import { EMPTY_STATE, type RegisterState } from "../../../cluster/consensus/register-state.ts";
@@ -11,12 +12,12 @@ import { SmallCluster } from "./small-cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const seed = 1;
-/** More clients than a register knows. */
+/** More clients than a register's state can track. */
 const MANY = 300;
 const RETRY: RetryInfo = { openFrom: 1, aloneMs: 0 };
 const REFUSED = "CLUSTER_TIMEOUT not-done";
 
-/** What came of the put of "once", as one of client 9. */
+/** Puts the value "once" as client 9, and returns "done" or the code and fate of the error. */
 async function tryOnce(
   cluster: SmallCluster,
   node: string,
@@ -35,7 +36,7 @@ async function tryOnce(
   }
 }
 
-/** Each by a client of its own, from 1000 on. */
+/** Writes the key `count` times, each time as a different client, with ids from 1000. */
 async function write(cluster: SmallCluster, count: number): Promise<void> {
   for (let i = 0; i < count; i++) {
     const id = { client: 1000 + i, number: 1 };
@@ -44,11 +45,11 @@ async function write(cluster: SmallCluster, count: number): Promise<void> {
 }
 
 describe("a retry", () => {
-  test("by a client that was forgotten since is refused, and not done again", async () => {
+  test("from a client that has been evicted is rejected, and not applied again", async () => {
     const world = await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await tryOnce(cluster, "n1", NO_RETRIES)).toBe("done");
       await write(cluster, MANY);
-      // However far the clock of its coordinator is ahead.
+      // The retry is rejected even if its coordinator's clock is far ahead.
       cluster.machine("n3").wallClock.jump(60_000_000);
       expect(await tryOnce(cluster, "n3", RETRY)).toBe(REFUSED);
       expect(await cluster.get("n3", "k")).toBe(`other ${MANY - 1}`);
@@ -56,20 +57,20 @@ describe("a retry", () => {
     expect(world.probes.marks()["consensus may have forgotten a request"]).toBe(1);
   });
 
-  test("by a client that is known is done once, whatever came since", async () => {
+  test("from a tracked client is applied only once, regardless of later writes", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await write(cluster, MANY);
       expect(await tryOnce(cluster, "n1", { openFrom: 1, aloneMs: 1000 })).toBe("done");
       for (let i = 0; i < 1100; i++) expect(await cluster.put("n2", "k", `${i}`)).toBe("done");
       expect(await tryOnce(cluster, "n3", RETRY)).toBe("done");
       expect(await cluster.get("n1", "k")).toBe("1099");
-      // One that was never done is done now.
+      // A retry of a request that was never applied is applied now.
       expect(await tryOnce(cluster, "n3", RETRY, 2)).toBe("done");
       expect(await cluster.get("n1", "k")).toBe("once");
     });
   });
 
-  test("that comes when its client has ended the request is refused", async () => {
+  test("is rejected if its client has already finished the request", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await tryOnce(cluster, "n1", { openFrom: 2, aloneMs: 1000 }, 2)).toBe("done");
       expect(await cluster.put("n2", "k", "other")).toBe("done");
@@ -79,7 +80,7 @@ describe("a retry", () => {
   });
 });
 
-/** One request on one node, whose clock and states the test makes. */
+/** One attempt of a request on one node. The test controls its clock and the register's state. */
 class Tried {
   nowMs = 50_000;
   readonly request: RegisterRequest;
@@ -99,7 +100,7 @@ class Tried {
   }
 }
 
-/** So many clients more have written. */
+/** Returns the state after the given number of additional clients have written. */
 function since(count: number, state: RegisterState = EMPTY_STATE, first = 1000): RegisterState {
   let last = state;
   for (let i = 0; i < count; i++) {
@@ -108,13 +109,13 @@ function since(count: number, state: RegisterState = EMPTY_STATE, first = 1000):
   return last;
 }
 
-describe("a first try that waits for its turn", () => {
+describe("a first attempt that waits in the queue", () => {
   test.each([
     [0, true],
     [749, true],
     [760, false],
     [5000, false],
-  ])("%i ms, of a key with many clients: %s", (waitedMs, isDone) => {
+  ])("for %i ms on a key with evicted clients is applied: %s", (waitedMs, isDone) => {
     const state = since(300);
     const tried = new Tried({ openFrom: 1, aloneMs: 1000 });
     tried.nowMs += waitedMs;
@@ -126,8 +127,8 @@ describe("a first try that waits for its turn", () => {
   });
 });
 
-describe("a try that was refused after it had offered its change", () => {
-  test("goes on when nobody was forgotten since", () => {
+describe("an attempt whose proposal was rejected", () => {
+  test("is proposed again only if no client has been evicted since", () => {
     const tried = new Tried(NO_RETRIES);
     const before = since(300);
     expect(tried.isDoneOn(before)).toBe(true);
@@ -136,7 +137,7 @@ describe("a try that was refused after it had offered its change", () => {
     expect(tried.isDoneOn(since(1, again, 5000))).toBe(false);
   });
 
-  test("does not know what came of it when others are forgotten", async () => {
+  test("has an unknown outcome if a client has been evicted since", async () => {
     const tried = new Tried(NO_RETRIES);
     expect(tried.isDoneOn(EMPTY_STATE)).toBe(true);
     expect(tried.isDoneOn(since(257))).toBe(false);

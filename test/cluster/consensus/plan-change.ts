@@ -1,9 +1,10 @@
-// A plan that changes to and fro while clients ask: from three voters to three others, and back.
+// Repeatedly changes the voters while clients send requests: from one group of three nodes to
+// another, and back.
 //
 // Steps of each change:
-//  1. Every node learns, some later than others, that both groups vote, and hands its keys over.
-//  2. When each of them has said that it is done, every node learns that the next group alone
-//     votes, and forgets what is not its own any more.
+//  1. Each node learns, after its own delay, that both groups vote, and hands over its keys.
+//  2. When all nodes have finished, each node learns that only the next group votes, and deletes
+//     the keys that it no longer votes on.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import type { Registers } from "../../../cluster/consensus/registers.ts";
@@ -18,9 +19,12 @@ const LOOK_MS = 20;
 export class PlanChange {
   readonly #groups: readonly [readonly NodeId[], readonly NodeId[]];
   readonly #lagMs = new Map<NodeId, number>();
-  /** When each stage began; stage 0 is the first group alone. */
+  /**
+   * The start time of each stage. In stage 0 only the first group votes, and in odd stages both
+   * groups vote.
+   */
   readonly #beganMs = [0];
-  /** What each process was last told to do. */
+  /** The last stage of which each process was notified. */
   readonly #toldStage = new WeakMap<Registers, number>();
   #world: World | undefined;
 
@@ -30,12 +34,12 @@ export class PlanChange {
     for (const node of nodes) this.#lagMs.set(node, random.nextBelow(LAG_MAX_MS));
   }
 
-  /** How many times all keys were handed over. */
+  /** The number of times that all keys have been handed over. */
   get changes(): number {
     return Math.floor((this.#beganMs.length - 1) / 2);
   }
 
-  /** As the node sees it now; it never goes back. */
+  /** Returns the voters in the node's current view. A node never returns to an earlier stage. */
   votersOf(node: NodeId): VoterLists {
     const epoch = this.#stageOf(node);
     const voters = this.#groups[Math.floor(epoch / 2) % 2]!;
@@ -70,7 +74,10 @@ export class PlanChange {
     return Math.max(0, this.#beganMs.filter((beganMs) => beganMs <= nowMs).length - 1);
   }
 
-  /** The stage of which the node has done all; undefined while it is at it. */
+  /**
+   * Notifies the node of its current stage. Returns that stage if the node has finished the stage's
+   * work, and undefined otherwise.
+   */
   #tell(node: NodeId, registers: Registers): number | undefined {
     const stage = this.#stageOf(node);
     const isHandingOver = stage % 2 === 1;

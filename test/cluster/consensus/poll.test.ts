@@ -1,5 +1,5 @@
-// Which answers make a quorum, and when the question is put again; and which ballots may be gone on
-// from without one.
+// Tests which responses form a quorum, when a poll resends its request, and when a prepared ballot
+// lets a proposer skip the prepare phase.
 
 import { describe, expect, test } from "vitest";
 import { VoteRecord } from "../../../cluster/consensus/acceptor.ts";
@@ -62,7 +62,7 @@ function done(poll: Poll, roll: number, accepted = NO_BALLOT, promised = accepte
 }
 
 describe("a poll", () => {
-  test("has a quorum when a majority answered with one roll", () => {
+  test("has a quorum when a majority responds with the same disk hash (roll)", () => {
     const { poll } = open();
     poll.handleResponse("n1", done(poll, 5));
     poll.handleResponse("n2", done(poll, 6));
@@ -72,7 +72,7 @@ describe("a poll", () => {
     expect(poll.findAgreeing(5)).toBe(0b001);
   });
 
-  test("counts a member's newest answer, once, and nobody else's", () => {
+  test("counts only each member's newest response, and ignores non-members", () => {
     const { poll } = open();
     poll.handleResponse("n1", done(poll, 5));
     poll.handleResponse("n1", done(poll, 5));
@@ -84,7 +84,7 @@ describe("a poll", () => {
     expect(poll.findQuorum()).toBe(0);
   });
 
-  test("stands at a ballot where just that was accepted and nothing above it promised", () => {
+  test("has a quorum at a ballot only if it was accepted with no higher promise", () => {
     const { poll } = open();
     poll.handleResponse("n1", done(poll, 5, at(3)));
     poll.handleResponse("n2", done(poll, 5, at(3), at(4)));
@@ -99,7 +99,7 @@ describe("a poll", () => {
     expect(poll.findNewestAccepted(0b011).accepted).toEqual(at(3));
   });
 
-  test("is lost when so many refused that no majority is left", () => {
+  test("is rejected once refusals make a majority impossible", () => {
     const { poll } = open();
     const refused = createVoteAnswer(poll, "refused", { promised: at(9) });
     poll.handleResponse("n1", refused);
@@ -109,7 +109,7 @@ describe("a poll", () => {
     expect(poll.highestCounter).toBe(9);
   });
 
-  test("asks those again that did not answer, and all when they do not agree", () => {
+  test("resends to voters that did not vote, and to all voters if the votes disagree", () => {
     const { poll, polls, sent, timers, heard } = open();
     expect(sent.splice(0)).toEqual(["n2", "n3", "n1"]);
     polls.handleResponse("n1", done(poll, 5));
@@ -127,7 +127,7 @@ describe("a poll", () => {
     expect(heard).toEqual(["answer", "answer", "round", "answer", "answer", "round"]);
   });
 
-  test("is told of another plan before it asks again", () => {
+  test("reports a plan change instead of resending", () => {
     const { sent, timers, heard, plan } = open();
     sent.length = 0;
     plan.now = new Electorate({ voters: ["n1", "n2", "n4"] });
@@ -137,15 +137,15 @@ describe("a poll", () => {
   });
 });
 
-describe("a lead", () => {
+describe("a cached prepared ballot", () => {
   const mine = at(3);
   const stands = new VoteRecord(mine, mine, state);
   test.each([
-    ["is gone on from once", 7, stands, mine],
-    ["holds under no other plan", 8, stands, undefined],
-    ["ends with a higher promise", 7, new VoteRecord(at(4), mine, state), undefined],
-    ["ends with a later state", 7, new VoteRecord(at(4), at(4), state), undefined],
-    ["needs the state", 7, undefined, undefined],
+    ["can be used once", 7, stands, mine],
+    ["is invalid under a different plan", 8, stands, undefined],
+    ["is invalidated by a higher promise", 7, new VoteRecord(at(4), mine, state), undefined],
+    ["is invalidated by a later accepted state", 7, new VoteRecord(at(4), at(4), state), undefined],
+    ["is unusable without the local record", 7, undefined, undefined],
   ])("%s", (_, plan, record, expected) => {
     const leads = new PreparedBallots();
     leads.store("k", mine, 7);
@@ -154,7 +154,7 @@ describe("a lead", () => {
     expect(leads.take("k", 7, stands)).toBeUndefined();
   });
 
-  test("is forgotten when there are many younger ones", () => {
+  test("is evicted after 4096 newer entries", () => {
     const leads = new PreparedBallots();
     for (let i = 0; i < 4097; i++) leads.store(`k${i}`, mine, 7);
     expect(leads.take("k0", 7, stands)).toBeUndefined();

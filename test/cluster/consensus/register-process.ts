@@ -1,4 +1,5 @@
-// A node of the simulated cluster: registers on an engine, and clients that speak JSON to it.
+// A node of the simulated cluster: it runs the registers on an engine, and serves clients that send
+// JSON requests.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import { Registers } from "../../../cluster/consensus/registers.ts";
@@ -19,7 +20,7 @@ export interface ClientRequest extends RetryInfo {
   readonly expected: string | null;
   readonly value: string | null;
   readonly timeoutMs: number;
-  /** From 1. */
+  /** The number of the attempt, starting at 1. */
   readonly attempt: number;
 }
 
@@ -28,20 +29,23 @@ export interface ClientAnswer {
   readonly attempt: number;
   readonly value: string | null;
   readonly isSwapped: boolean;
-  /** Of a request that failed. */
+  /** Set only if the request failed. */
   readonly fate: WriteFate | undefined;
 }
 
 export interface RegisterProcessParts {
   readonly module: EngineModule;
   readonly votersOf: (node: NodeId, key: string) => VoterLists;
-  /** Keys of which the lists of voters are all that there are; undefined: nobody tells. */
+  /**
+   * Sample keys that together have every existing list of voters. If undefined, the registers get
+   * no such lists, and do not run the recovery walk.
+   */
   readonly listed: readonly string[] | undefined;
   readonly voters: number;
   readonly watch: (work: Promise<unknown>) => void;
 }
 
-/** Of JSON; no message between registers begins with it. */
+/** The first byte of a JSON request. No message between registers begins with it. */
 const BRACE = 0x7b;
 
 const encoder = new TextEncoder();
@@ -51,7 +55,7 @@ export class RegisterProcess implements Process {
   readonly #runtime: Runtime;
   readonly #parts: RegisterProcessParts;
   registers: Registers | undefined;
-  /** By their text: a list is one object for as long as it is the same. */
+  /** Interns voter lists by their JSON, so that equal lists are the same object. */
   readonly #lists = new Map<string, VoterLists>();
   #allText = "";
   #all: readonly VoterLists[] = [];

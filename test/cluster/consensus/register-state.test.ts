@@ -17,22 +17,22 @@ function outcomes(state: RegisterState, numbers: readonly number[], client = 7) 
 }
 
 describe("the state of a register", () => {
-  test("has the bytes that its description shows", () => {
+  test("is encoded as in the example in register-state.ts", () => {
     const state = EMPTY_STATE.withRefusal(by(11)).withWrite(value, by(12, 11));
     expect(hexOf(state)).toBe("0368690100070b020102");
     expect(hexOf(EMPTY_STATE)).toBe("000000");
   });
 
-  test("remembers that a request was refused, and leaves the value", () => {
+  test("records a refused request without changing the value", () => {
     const state = EMPTY_STATE.withWrite(value, by(12)).withRefusal(by(13, 12));
     const read = RegisterState.decode(state.encode());
     expect(outcomes(read, [12, 13, 14])).toEqual(["written", "refused", undefined]);
     expect(read.value).toEqual(value);
   });
 
-  test("knows of each client what it may still ask for", () => {
+  test("keeps only the outcomes of requests that their client may still retry", () => {
     let state = EMPTY_STATE;
-    // Three at a time, which end in the order of their numbers.
+    // The client has a few requests open at a time, and its lowest open number keeps rising.
     for (let i = 0; i < 100; i++)
       state = state.withWrite(value, by(i ^ 1, Math.max(0, (i & ~1) - 2)));
     const read = RegisterState.decode(state.encode());
@@ -42,18 +42,18 @@ describe("the state of a register", () => {
       undefined,
     ]);
     expect(state.encode().length).toBeLessThan(20);
-    // What a late try says of its client changes nothing.
+    // The outdated `openFrom` of a delayed attempt is ignored.
     expect(outcomes(read.withWrite(value, by(100, 0)), [95, 96])).toEqual(["over", "written"]);
   });
 
-  test("takes the oldest of too many for over", () => {
+  test("treats a client's oldest request as finished beyond 1024 outcomes", () => {
     let state = EMPTY_STATE;
     for (let i = 0; i < 1025; i++) state = state.withWrite(value, by(i, 0));
     const read = RegisterState.decode(state.encode());
     expect(outcomes(read, [0, 1, 1024])).toEqual(["over", "written", "written"]);
   });
 
-  test("forgets who was decided for longest ago, and counts them", () => {
+  test("evicts the least recently decided clients, and counts the evictions", () => {
     let state = EMPTY_STATE;
     for (let client = 0; client < 256; client++) state = state.withWrite(value, by(1, 1, client));
     state = state.withWrite(value, by(2, 2, 0));
@@ -67,14 +67,14 @@ describe("the state of a register", () => {
     expect(outcomes(read, [1], 1)).toEqual([undefined]);
   });
 
-  test("tells an empty value from none", () => {
+  test("distinguishes an empty value from an absent value", () => {
     for (const it of [undefined, new Uint8Array(0), value]) {
       const bytes = EMPTY_STATE.withWrite(it, by(1)).encode();
       expect(RegisterState.decode(bytes).value).toEqual(it);
     }
   });
 
-  test("is read from what it wrote only", () => {
+  test("rejects any bytes that are not a valid encoding", () => {
     let state = EMPTY_STATE;
     for (let i = 0; i < 12; i++) state = state.withWrite(value, by(i, i & ~3, i % 3));
     const states = [

@@ -1,16 +1,16 @@
-// The registers under faults, judged: what clients saw is linearizable, and every mistake that is
-// planted is found.
+// Simulates the registers under faults. The clients' histories must be linearizable, and every
+// injected bug must be detected.
 
 import { describe, expect, test } from "vitest";
 import { isNightly, upTo } from "../simulation/run-scenario.ts";
 import { type ChaosResult, runChaos } from "./chaos.ts";
 
 const CHAOS_MS = 4000;
-/** A mistake must show within so many. */
+/** An injected bug must be detected within this many seeds. */
 const SEEDS_MAX = 500;
 
 describe("registers under faults", () => {
-  test("are linearizable, and answer again when the faults are over", async () => {
+  test("are linearizable, and become available again when the faults end", async () => {
     const marks: Record<string, number> = {};
     const faults = new Set<string>();
     for (const seed of upTo(isNightly ? 2000 : 6)) {
@@ -25,14 +25,14 @@ describe("registers under faults", () => {
     expect([...faults]).toEqual(expect.arrayContaining(["disk-loss", "kill", "loss", "partition"]));
   });
 
-  test("a seed has one digest", async () => {
+  test("produce the same trace digest for the same seed", async () => {
     const digestOf = ({ digest }: ChaosResult): string => digest;
     const first = digestOf(await runChaos(5, 2000));
     expect(digestOf(await runChaos(5, 2000))).toBe(first);
     expect(digestOf(await runChaos(6, 2000))).not.toBe(first);
   });
 
-  test("stay linearizable while the plan changes to and fro", async () => {
+  test("stay linearizable while the voters change repeatedly", async () => {
     let changes = 0;
     for (const seed of upTo(isNightly ? 500 : 2)) {
       const result = await runChaos(seed, CHAOS_MS, { changesPlan: true });
@@ -42,7 +42,7 @@ describe("registers under faults", () => {
     expect(changes).toBeGreaterThan(4);
   });
 
-  // By day the search begins at the first seed that is known to show it.
+  // Except in nightly runs, the search starts at the first seed that is known to expose the bug.
   test.each([
     ["consensus-no-promise", 1],
     ["consensus-minority", 1],
@@ -55,7 +55,7 @@ describe("registers under faults", () => {
     ["consensus-one-majority", 1],
     ["consensus-next-alone", 1],
     ["consensus-unread-keys", 1],
-  ])("the mistake %s is found by linearizability", async (planted, first) => {
+  ])("fail the linearizability check with the bug %s", async (planted, first) => {
     const begin = isNightly ? 1 : first;
     const changesPlan = OF_A_CHANGE.includes(planted);
     let isCaught = false;
@@ -69,6 +69,7 @@ describe("registers under faults", () => {
 
 const OF_A_CHANGE = ["consensus-one-majority", "consensus-next-alone", "consensus-unread-keys"];
 
+/** The labels of the coverage probes in cluster/consensus/ that the simulation must reach. */
 const EXPECTED_MARKS = [
   "consensus disk after another",
   "consensus disk is the first",

@@ -1,5 +1,5 @@
-// What a request is told: its value, whether it wrote, who decided, and what is known of it when it
-// ends in an error.
+// Tests the result of a register request: its value, whether it wrote, which voters decided it, and
+// its fate if it fails.
 
 import { describe, expect, test } from "vitest";
 import { encodeVoteMessage } from "../../../cluster/consensus/vote-messages.ts";
@@ -25,7 +25,7 @@ async function compareAndSet(
 }
 
 describe("a request", () => {
-  test("to compare and set writes when the value is the one expected", async () => {
+  test("to compare and set writes only if the current value is the expected value", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       const steps = [
         ["n1", ["a", "b"], [false, null]],
@@ -42,11 +42,11 @@ describe("a request", () => {
     });
   });
 
-  test("that is tried again by another coordinator is done once", async () => {
+  test("that is retried through another coordinator is applied only once", async () => {
     const script = async (cluster: SmallCluster): Promise<void> => {
       expect(await compareAndSet(cluster, "n1", [null, "a"], 1)).toEqual([true, "a"]);
       expect(await compareAndSet(cluster, "n1", ["a", null], 2)).toEqual([true, null]);
-      // Its value is expected again, and yet it is not written again.
+      // The expected value matches again, but the retry must not write again.
       expect(await compareAndSet(cluster, "n2", [null, "a"], 1)).toEqual([true, null]);
       expect(await cluster.get("n3", "k")).toBe(null);
     };
@@ -58,7 +58,7 @@ describe("a request", () => {
     await expect(planted).rejects.toThrow();
   });
 
-  test("names the quorum that decided, also when the coordinator has no vote", async () => {
+  test("reports the quorum that decided it, even if the coordinator is not a voter", async () => {
     const options = { seed, nodes: [...NODES, "n4"], votersOf: () => ({ voters: NODES }) };
     const world = await SmallCluster.run(options, async (cluster) => {
       const put = (number: number) =>
@@ -74,26 +74,27 @@ describe("a request", () => {
     expect(world.probes.marks()["consensus read at once"]).toBe(1);
   });
 
-  test("without a majority ends in time, not done where nothing was offered", async () => {
+  test("without a majority times out, and is not-done if nothing was proposed", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
       cluster.machine("n2").kill();
       cluster.machine("n3").kill();
       const beganMs = cluster.world.nowMs;
-      // n1 still has the promises for its last change, so that it offers the next at once.
+      // n1 still holds the promises from its last change, so it proposes the next change
+      // immediately.
       expect(await cluster.put("n1", "k", "b")).toBe("CLUSTER_TIMEOUT unknown");
       expect(cluster.world.nowMs - beganMs).toBeLessThanOrEqual(TIMEOUT_MS + 1);
       expect(await cluster.put("n1", "k", "c")).toBe("CLUSTER_TIMEOUT not-done");
       expect(await cluster.get("n1", "k")).toBe("CLUSTER_TIMEOUT not-done");
       for (const node of ["n2", "n3"]) await cluster.restart(node);
-      // Unknown is unknown: what only n1 has may be done yet, or never.
+      // The write of unknown outcome, which only n1 has, may or may not take effect.
       expect(["a", "b"]).toContain(await cluster.get("n2", "k"));
       expect(await cluster.put("n3", "k", "d")).toBe("done");
       expect(await cluster.get("n1", "k")).toBe("d");
     });
   });
 
-  test("that cannot be served is refused before anything is sent", async () => {
+  test("for a key with too few voters is rejected before anything is sent", async () => {
     const options = { seed, nodes: NODES, votersOf: () => ({ voters: ["n1"] }) };
     await SmallCluster.run(options, async (cluster) => {
       expect(await cluster.get("n1", "k")).toBe("CLUSTER_UNAVAILABLE not-done");
@@ -101,7 +102,7 @@ describe("a request", () => {
     });
   });
 
-  test("that is open when the node stops ends then, and none is taken after it", async () => {
+  test("fails if it is pending when the node stops, or if it arrives later", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
       const registers = cluster.registers("n1");
@@ -122,7 +123,7 @@ describe("a request", () => {
     });
   });
 
-  test("is not touched by bytes that are no message", async () => {
+  test("is not affected by malformed messages", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
       for (const bytes of [[], [0], [3, 1], [8, 0, 0, 0], [255, 255, 255]]) {

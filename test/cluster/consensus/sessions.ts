@@ -1,9 +1,12 @@
-// Clients of the simulated registers: each asks one thing at a time, of any node, and again of
-// another with the same id when it gets no answer or none that helps.
+// The clients of the register simulation. Each has one request in flight, which it sends to a
+// random node. If no successful response arrives in time, it retries on another node with the same
+// request id.
 //
-// Rules of the history: what no attempt may have done is a `fail`; what some attempt may still do
-// is `info`, and the session goes on as another process; a compare-and-set that met another value
-// was a read of it, and is written down as one.
+// Operations are recorded in the history as follows:
+//  - If no attempt can have been applied, the operation ends with `fail`.
+//  - If some attempt may still be applied, it ends with `info`, and the session continues under a
+//    new process number.
+//  - A compare-and-set that found a different value is recorded as a read of that value.
 
 import type { HistoryEvent, HistoryFunction } from "../../../cluster/checking/history.ts";
 import type { RetryInfo } from "../../../cluster/consensus/request.ts";
@@ -19,9 +22,11 @@ export interface SessionsOptions {
   readonly sessions: number;
   readonly keys: readonly string[];
   readonly pauseMaxMs: number;
-  /** An attempt without an answer for so long is followed by the next; low: two at a time. */
+  /** The time to wait for a response before retrying. A low value makes attempts overlap. */
   readonly attemptMs: number;
-  /** From then on nothing is asked until `closesAtMs`, when each session reads every key once. */
+  /**
+   * No requests start between this time and `closesAtMs`, when each session reads every key once.
+   */
   readonly idlesAtMs: number;
   readonly closesAtMs: number;
 }
@@ -32,7 +37,10 @@ interface Asked {
   readonly request: Omit<ClientRequest, "attempt" | keyof RetryInfo>;
   readonly invoke: Written;
   attempts: number;
-  /** Attempts that ended with nothing done; an answer may come twice. */
+  /**
+   * The attempts that failed without being applied. This is a set because a response may be
+   * duplicated.
+   */
   readonly undone: Set<number>;
   retry: number | undefined;
   node: NodeId | undefined;
@@ -47,7 +55,7 @@ class Session {
   readonly #number: number;
   readonly #history: HistoryEvent[];
   readonly #nextProcess: () => number;
-  /** What it last saw, by key. */
+  /** The last value that the session observed, by key. */
   readonly #seen = new Map<string, string | null>();
   #process: number;
   #last = 0;
@@ -95,7 +103,7 @@ class Session {
       return;
     }
     const key = keys[this.#random.nextBelow(keys.length)]!;
-    // What is removed may be expected again: nothing is the one value that is not unique.
+    // After a delete, a cas may expect null again: null is the only value that is not unique.
     const f = (["get", "get", "put", "cas", "cas", "delete"] as const)[this.#random.nextBelow(6)]!;
     this.#ask(f, key);
   }
@@ -134,7 +142,8 @@ class Session {
       aloneMs: asked.attempts === 1 ? this.#options.attemptMs : 0,
     };
     const request: ClientRequest = { ...asked.request, ...order, attempt: asked.attempts };
-    // One attempt has one end, so that it may be told what came of it.
+    // The network must not duplicate the request, or the reported fate would cover only one of the
+    // copies.
     this.#world.network.send(this.#id, asked.node, encodeMessage(request), "once");
     const isLast = asked.attempts === ATTEMPTS_MAX;
     const delayMs = isLast ? 2 * REQUEST_TIMEOUT_MS : this.#options.attemptMs;
@@ -199,7 +208,7 @@ class Session {
   }
 }
 
-/** Returns what they write into. */
+/** Starts the clients, and returns the history to which they append their events. */
 export function startSessions(
   world: World,
   nodes: readonly NodeId[],

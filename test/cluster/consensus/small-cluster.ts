@@ -1,4 +1,4 @@
-// A simulated cluster that a test drives by hand, in virtual time.
+// A simulated cluster that a test drives with a script, in virtual time.
 
 import type { VoterLists } from "../../../cluster/consensus/electorate.ts";
 import type { Registers } from "../../../cluster/consensus/registers.ts";
@@ -16,9 +16,11 @@ const TIMEOUT_MS = 1000;
 export interface SmallClusterOptions {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
-  /** All nodes unless told. */
+  /** By default, all nodes vote on every key. */
   readonly votersOf?: (node: NodeId, key: string) => VoterLists;
+  /** The name of a bug to inject into the registers. */
   readonly planted?: string;
+  /** Whether a replacement disk refills itself by listing its peers' keys. Default: true. */
   readonly hasPeers?: boolean;
 }
 
@@ -32,7 +34,7 @@ export class SmallCluster {
     this.#processes = processes;
   }
 
-  /** Runs the script until it ends; throws what it throws, and what a process died of. */
+  /** Runs the script to completion. Rethrows any error of the script, or of a simulated process. */
   static async run(
     options: SmallClusterOptions,
     script: (cluster: SmallCluster) => Promise<void>,
@@ -68,7 +70,7 @@ export class SmallCluster {
         .finally(() => (isDone = true));
     });
     await world.run(1, 600_000, () => isDone);
-    if (!isDone) throw new Error("the script did not end within ten minutes");
+    if (!isDone) throw new Error("the script did not finish within ten minutes of virtual time");
     if (failure !== undefined) throw failure;
     if (world.errors.length > 0) throw new Error(world.errors[0]!.message);
     return world;
@@ -86,7 +88,7 @@ export class SmallCluster {
     return this.world.machines.get(node)!;
   }
 
-  /** What the get says, or the code and fate of its error. */
+  /** Returns the key's value, or the code and fate of the error if the get fails. */
   async get(node: NodeId, key: string, timeoutMs = TIMEOUT_MS): Promise<string | null> {
     const answer = this.registers(node).get(bytesOf(key)!, timeoutMs);
     return this.#told(answer, ({ value }) => textOf(value));
@@ -98,11 +100,12 @@ export class SmallCluster {
     return this.#told(answer, () => "done");
   }
 
-  /** Waits, in virtual time, until it is so. */
+  /** Waits in virtual time until the condition holds. */
   async until(what: string, isSo: () => boolean, timeoutMs = 20_000): Promise<void> {
     const endMs = this.world.nowMs + timeoutMs;
     while (!isSo()) {
-      if (this.world.nowMs > endMs) throw new Error(`not within ${timeoutMs} ms: ${what}`);
+      if (this.world.nowMs > endMs)
+        throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}`);
       await this.sleep(20);
     }
   }

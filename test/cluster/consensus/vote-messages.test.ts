@@ -14,7 +14,7 @@ const ballot = new Ballot(9, "n1", 2 ** 48, 0);
 const state = EMPTY_STATE.withWrite(key, { id: { client: 1, number: 2 }, openFrom: 1 }).encode();
 const poll = { number: 1 };
 
-/** With the bytes of each, which nodes of other versions count on. */
+/** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
 const MESSAGES: readonly (readonly [VoteMessage, string])[] = [
   [
     { kind: "peek", number: 2 ** 40, plan: 2 ** 52 - 1, key, wantsState: false },
@@ -46,12 +46,12 @@ const MESSAGES: readonly (readonly [VoteMessage, string])[] = [
 ];
 
 describe("messages between voters", () => {
-  test.each(MESSAGES)("%j has its bytes, and comes back", (message, hex) => {
+  test.each(MESSAGES)("%j has a fixed encoding, and decodes to itself", (message, hex) => {
     expect(Buffer.from(encode(message)).toString("hex")).toBe(hex);
     expect(decode(encode(message))).toEqual(message);
   });
 
-  test("that are none are refused, and whatever is taken has one form", () => {
+  test("are rejected if malformed, and otherwise have exactly one encoding", () => {
     const messages = MESSAGES.map(([message]) => message);
     fuzzMessages(messages, encode, decode);
   });
@@ -59,13 +59,13 @@ describe("messages between voters", () => {
   const request = { number: 1, plan: 1, key, ballot };
   const step = ballot.nextStep();
   test.each([
-    ["nothing", new Uint8Array(0)],
+    ["no bytes", new Uint8Array(0)],
     ["an unknown kind", new Uint8Array([11])],
-    ["a prepare with a step", encode({ kind: "prepare", ...request, ballot: step })],
-    ["an accept without one", encode({ kind: "accept", ...request, state })],
-    ["a state that is none", encode({ kind: "accept", ...request, ballot: step, state: key })],
-    ["something behind it", new Uint8Array([...encode({ kind: "prepare", ...request }), 0])],
-  ])("with %s are refused", (_, bytes) => {
+    ["a prepare whose ballot step is not 0", encode({ kind: "prepare", ...request, ballot: step })],
+    ["an accept whose ballot step is 0", encode({ kind: "accept", ...request, state })],
+    ["an invalid state", encode({ kind: "accept", ...request, ballot: step, state: key })],
+    ["trailing bytes", new Uint8Array([...encode({ kind: "prepare", ...request }), 0])],
+  ])("with %s are rejected", (_, bytes) => {
     expect(() => decode(bytes)).toThrow(expect.objectContaining({ code: "CLUSTER_MESSAGE" }));
   });
 });

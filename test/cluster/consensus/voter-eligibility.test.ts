@@ -1,4 +1,5 @@
-// How disks become known to each other, whatever comes late, and what their file keeps.
+// Tests the handshake by which voters register their disks with each other, also with delayed
+// messages, and the voter file that stores the result.
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
@@ -20,7 +21,7 @@ interface Letter {
 
 let seeds = 0;
 
-/** A life of a node on a disk; what it tells goes into `letters`. */
+/** Starts a node on a disk. The messages that it sends are appended to `queue`. */
 function live(node: NodeId, disk: MemoryDisk, letters: Letter[]) {
   const random = new Random(++seeds);
   const file = new VoterFile({
@@ -41,7 +42,7 @@ function live(node: NodeId, disk: MemoryDisk, letters: Letter[]) {
 
 type Life = ReturnType<typeof live>;
 
-/** Delivers all, and what comes of it, to whoever lives now. */
+/** Delivers all queued messages, and the responses that they cause, to the running nodes. */
 function deliver(lives: Record<NodeId, Life>, letters: Letter[], kept: Letter[] = []): void {
   for (let letter = letters.shift(); letter !== undefined; letter = letters.shift()) {
     kept.push(letter);
@@ -49,8 +50,8 @@ function deliver(lives: Record<NodeId, Life>, letters: Letter[], kept: Letter[] 
   }
 }
 
-describe("the standing of a disk", () => {
-  test("is reached in two round trips, and kept", () => {
+describe("the disk handshake", () => {
+  test("completes in two round trips, and its result survives a restart", () => {
     const letters: Letter[] = [];
     const disks = { a: new MemoryDisk(), b: new MemoryDisk() };
     const lives = { a: live("a", disks.a, letters), b: live("b", disks.b, letters) };
@@ -75,7 +76,7 @@ describe("the standing of a disk", () => {
     expect(letters).toEqual([]);
   });
 
-  test("is reached also where the next hello comes before the answer", () => {
+  test("completes even if a repeated hello arrives before the response", () => {
     const letters: Letter[] = [];
     const [a, b] = [live("a", new MemoryDisk(), letters), live("b", new MemoryDisk(), letters)];
     a.standing.isKnownTo(["b"]);
@@ -89,7 +90,7 @@ describe("the standing of a disk", () => {
     expect(a.standing.isKnownTo(["b"])).toBe(true);
   });
 
-  test("after a loss is that of a successor, who trusts no absence before a walk", () => {
+  test("marks a replacement disk, which trusts no missing record before recovery", () => {
     const letters: Letter[] = [];
     const disks = { a: new MemoryDisk(), b: new MemoryDisk(), c: new MemoryDisk() };
     const nodes = ["a", "b", "c"] as const;
@@ -123,7 +124,7 @@ describe("the standing of a disk", () => {
     expect(lives.a.standing.isComplete(nodes)).toBe(true);
   });
 
-  test("is not taken away by what an earlier life sent", () => {
+  test("is not undone by delayed messages from an earlier disk", () => {
     const letters: Letter[] = [];
     const late: Letter[] = [];
     const disk = new MemoryDisk();
@@ -142,7 +143,7 @@ describe("the standing of a disk", () => {
     }
   });
 
-  test("knows the disk that joined, whatever an earlier one said in its welcome", () => {
+  test("keeps the newest disk id when an earlier disk's welcome arrives late", () => {
     const letters: Letter[] = [];
     const disk = new MemoryDisk();
     const a = live("a", new MemoryDisk(), letters);
@@ -162,7 +163,7 @@ describe("the standing of a disk", () => {
     expect(a.standing.getDiskId("b")).toBe(second.file.disk);
   });
 
-  test("never goes back to an earlier disk, in whatever order letters come, and how often", () => {
+  test("never reverts to an earlier disk if messages are reordered or duplicated", () => {
     for (let seed = 1; seed <= 60; seed++) {
       const random = new Random(seed);
       const letters: Letter[] = [];
@@ -180,7 +181,7 @@ describe("the standing of a disk", () => {
         }
         const isKnown = a.standing.isKnownTo(["b"]);
         all.push(...letters.splice(0));
-        // The last ones more often: a join takes four in a row.
+        // Prefer the newest message, since a handshake needs four consecutive messages.
         const back = random.nextBelow(random.nextBelow(3) === 0 ? all.length : 1);
         const { from, to, message } = all[all.length - 1 - back]!;
         (to === "a" ? a : b).standing.receive(from, message);
@@ -193,8 +194,8 @@ describe("the standing of a disk", () => {
   });
 });
 
-describe("the file of a voter", () => {
-  test("with any byte changed or cut makes a new disk", () => {
+describe("the voter file", () => {
+  test("is treated as a new disk if any byte is changed or it is truncated", () => {
     const disk = new MemoryDisk();
     const { file } = live("a", disk, []);
     file.recordDisk("b", 5);
@@ -216,7 +217,7 @@ describe("the file of a voter", () => {
     expect(same.getPeer("b")).toMatchObject({ disk: 5, hadEarlierDisk: false });
   });
 
-  test("on a full disk learns nothing; after a write that failed otherwise it is of no use", () => {
+  test("is unchanged on a full disk, and unusable after any other failed write", () => {
     const disk = new MemoryDisk();
     const { file } = live("a", disk, []);
     disk.capacityBytes = 10;

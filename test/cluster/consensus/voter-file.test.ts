@@ -10,7 +10,10 @@ function open(disk: MemoryDisk): VoterFile {
   return new VoterFile({ files, dir: "/voter", node: "a", random: new Random(1), nowWallMs: 0 });
 }
 
-/** Learns the disk of b, and dies in the change with that number, from 1; false: it did not die. */
+/**
+ * Records the disk of node b, and crashes at the given disk operation, counted from 1. Returns
+ * false if the write finished before that operation.
+ */
 function learnAndDie(disk: MemoryDisk, change: number): boolean {
   const file = open(disk);
   disk.crashAt(change);
@@ -25,7 +28,7 @@ function learnAndDie(disk: MemoryDisk, change: number): boolean {
   }
 }
 
-test("I1: what the next process finds outlives a loss of power, wherever the last one died", () => {
+test("the contents that a process finds after any crash also survive a power loss", () => {
   let found = 0;
   let deaths = 0;
   for (let change = 1; ; change++) {
@@ -37,13 +40,13 @@ test("I1: what the next process finds outlives a loss of power, wherever the las
     const known = open(disk).getPeer("b")?.disk;
     if (known !== undefined) found++;
     disk.losePower();
-    expect(open(disk).getPeer("b")?.disk, `death in change ${change}`).toBe(known);
+    expect(open(disk).getPeer("b")?.disk, `crash at operation ${change}`).toBe(known);
   }
   expect(deaths).toBeGreaterThan(3);
   expect(found).toBeGreaterThan(0);
 });
 
-test("a damaged file counts as none, and never gives another disk", () => {
+test("a damaged file is treated as missing, and never yields a wrong disk id", () => {
   const disk = new MemoryDisk();
   const written = open(disk);
   written.recordDisk("b", 7);

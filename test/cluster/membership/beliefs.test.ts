@@ -1,11 +1,11 @@
-// What is believed of whom after which words: the cases of memberlist's state_test.go, and those of
-// its issue 311.
+// Tests how each message changes a node's view of the members. The cases follow memberlist's
+// state_test.go and its issue 311. The node under test is named "me".
 
 import { describe, expect, test } from "vitest";
 import { dead, knowing, started, suspect } from "./one-member.ts";
 
-describe("alive", () => {
-  test("of a new node: it is met, up, and told on", async () => {
+describe("an alive message", () => {
+  test("about a new node adds it as up, and is gossiped", async () => {
     const me = await started();
     me.hear("x", me.alive("a", 1, Uint8Array.from([104, 105])));
     expect(me.events).toEqual([
@@ -18,7 +18,7 @@ describe("alive", () => {
     expect(me.takeParts("alive")[0]).toMatchObject({ node: "a", incarnation: 1 });
   });
 
-  test("replayed is nothing new: not while alive, suspect or dead", async () => {
+  test("that is replayed changes nothing, whether the node is alive, suspect or dead", async () => {
     const me = await knowing("a", "b", "c");
     me.hear("x", me.alive("a", 11));
     expect([me.held("a"), me.events]).toEqual(["alive 11", []]);
@@ -37,7 +37,7 @@ describe("alive", () => {
     ]);
   });
 
-  test("with another meta and a higher incarnation tells of the change", async () => {
+  test("with new metadata and a higher incarnation reports the metadata change", async () => {
     const me = await knowing("a");
     me.metas.length = 0;
     me.hear("x", me.alive("a", 11, Uint8Array.from([65])));
@@ -48,7 +48,7 @@ describe("alive", () => {
     expect(me.events).toEqual([]);
   });
 
-  test("refutes a suspicion, which never times out then", async () => {
+  test("refutes a suspicion, which then never times out", async () => {
     const me = await knowing("a", "b");
     me.hear("x", suspect("a", 11, "b"));
     me.hear("x", me.alive("a", 12));
@@ -56,7 +56,7 @@ describe("alive", () => {
     expect(me.held("a")).toBe("alive 12");
   });
 
-  test("that is stale and its own is answered with the accusation", async () => {
+  test("that is stale and sent by its subject is answered with the accusation", async () => {
     const me = await knowing("a", "b");
     me.hear("x", dead("a", 100, "b"));
     await me.time.pass(50_000);
@@ -66,13 +66,13 @@ describe("alive", () => {
     const answers = me.take().filter(({ to }) => to === "a");
     expect(answers.at(-1)!.parts).toContainEqual(dead("a", 100, "b"));
     expect(me.held("a")).toBe("dead 100");
-    // From somebody else it is old news.
+    // The same stale message from a different node gets no response.
     me.take();
     me.hear("x", me.alive("a", 1));
     expect(me.take()).toEqual([]);
   });
 
-  test("of a new process, lower than what is held of it alive, is answered too", async () => {
+  test("from a restarted node with too low an incarnation gets the known state back", async () => {
     const me = await knowing("a");
     me.boots.set("a", 2);
     me.hear("a", me.alive("a", 3));
@@ -84,20 +84,20 @@ describe("alive", () => {
   });
 });
 
-describe("suspect", () => {
-  test("of a node that nobody knows is nothing", async () => {
+describe("a suspect message", () => {
+  test("about an unknown node is ignored", async () => {
     const me = await knowing("a");
     me.hear("x", suspect("z", 1, "a"));
     expect(me.held("z")).toBe("unknown");
   });
 
-  test("of an old incarnation is nothing", async () => {
+  test("with an old incarnation is ignored", async () => {
     const me = await knowing("a", "b");
     me.hear("x", suspect("a", 10, "b"));
     expect(me.held("a")).toBe("alive 11");
   });
 
-  test("twice from one accuser is told on once", async () => {
+  test("repeated by the same accuser is not gossiped again", async () => {
     const me = await knowing("a", "b");
     me.hear("x", suspect("a", 11, "b"));
     await me.time.pass(1600);
@@ -109,7 +109,7 @@ describe("suspect", () => {
     expect(me.kinds().filter((kind) => kind === "suspect")).toHaveLength(1);
   });
 
-  test("of a suspect, of a higher incarnation, begins anew", async () => {
+  test("with a higher incarnation restarts the suspicion", async () => {
     const me = await knowing("a", "b");
     me.hear("x", suspect("a", 11, "b"));
     me.hear("x", suspect("a", 13, "b"));
@@ -118,21 +118,22 @@ describe("suspect", () => {
     expect(me.held("a")).toBe("suspect 13");
   });
 
-  test("does not wake the dead of its incarnation", async () => {
+  test("does not revive a dead node with the same incarnation", async () => {
     const me = await knowing("a", "b");
     me.hear("x", dead("a", 11, "b"));
     me.hear("x", suspect("a", 11, "b"));
     expect(me.held("a")).toBe("dead 11");
   });
 
-  test("times out", async () => {
+  test("leads to the node being declared dead after the timeout", async () => {
     const me = await knowing("a", "b");
-    // Two members besides are fewer than the confirmations that are wanted: 4 seconds, no more.
+    // Two other members are too few for the expected confirmations, so the minimum timeout of 4
+    // seconds applies.
     me.hear("x", suspect("a", 11, "b"));
     await me.time.pass(3900);
     me.take();
     await me.time.pass(200);
-    // A last word, within the timeout of a probe.
+    // The suspect gets a final ping, and one probe timeout in which to refute.
     const asked = me.take().filter(({ to }) => to === "a");
     const accused = asked.filter(({ parts }) => {
       return parts[0]!.kind === "suspect" && parts[1]!.kind === "ping";
@@ -144,7 +145,7 @@ describe("suspect", () => {
     expect(me.events.at(-1)).toMatchObject({ kind: "dead", node: "a", by: "me" });
   });
 
-  test("of myself is refuted by going above it, and counts against my health", async () => {
+  test("about this node is refuted with a higher incarnation, and lowers its health", async () => {
     const me = await knowing("a");
     const own = me.view("me")!.incarnation;
     me.hear("a", suspect("me", own, "a"));
@@ -157,13 +158,13 @@ describe("suspect", () => {
     const [answer] = me.take();
     expect(answer!.to).toBe("a");
     expect(answer!.parts[0]).toMatchObject({ node: "me", incarnation: own + 1 });
-    // The probes that follow are so much further apart: health 2.
+    // The health score is now 2, so the following probes are further apart.
     await me.time.pass(10_000);
     const pings = me.take().filter(({ parts }) => parts.some((it) => it.kind === "ping"));
     expect(pings.length).toBeLessThan(5);
   });
 
-  test("of myself, stale, is answered with what I say now", async () => {
+  test("about this node that is stale is answered with its current incarnation", async () => {
     const me = await knowing("a");
     me.hear("a", suspect("me", me.view("me")!.incarnation + 5, "b"));
     me.take();
@@ -176,20 +177,20 @@ describe("suspect", () => {
   });
 });
 
-describe("dead", () => {
-  test("of a node that nobody knows is nothing", async () => {
+describe("a dead message", () => {
+  test("about an unknown node is ignored", async () => {
     const me = await knowing("a");
     me.hear("x", dead("z", 1, "a"));
     expect(me.held("z")).toBe("unknown");
   });
 
-  test("of an old incarnation is nothing", async () => {
+  test("with an old incarnation is ignored", async () => {
     const me = await knowing("a", "b");
     me.hear("x", dead("a", 1, "b"));
     expect([me.held("a"), me.events]).toEqual(["alive 11", []]);
   });
 
-  test("wins at the incarnation of one who is alive, or suspect", async () => {
+  test("overrides alive and suspect at the same incarnation", async () => {
     const me = await knowing("a", "b", "c");
     me.hear("x", dead("a", 11, "c"));
     me.hear("x", suspect("b", 11, "c"));
@@ -199,7 +200,7 @@ describe("dead", () => {
     expect(me.kinds().filter((kind) => kind === "dead").length).toBeGreaterThanOrEqual(2);
   });
 
-  test("twice is once, and a higher one is remembered", async () => {
+  test("that is repeated causes one event, but its higher incarnation is stored", async () => {
     const me = await knowing("a", "b");
     me.hear("x", dead("a", 11, "b"));
     me.hear("x", dead("a", 11, "c"));
@@ -210,7 +211,7 @@ describe("dead", () => {
     expect(me.held("a")).toBe("dead 13");
   });
 
-  test("of itself means that it left, which no death at that incarnation changes", async () => {
+  test("sent by its subject means that it left, which overrides dead", async () => {
     const me = await knowing("a", "b");
     me.hear("x", dead("a", 11, "a"));
     expect(me.held("a")).toBe("left 11");
@@ -223,7 +224,7 @@ describe("dead", () => {
     expect(me.held("a")).toBe("alive 12");
   });
 
-  test("of all others, when I leave as well, lets me go, and each hears of me", async () => {
+  test("from every other member ends this node's leave, and each is notified of it", async () => {
     const me = await knowing("a", "b");
     let hasLeft = false;
     const left = me.membership.leave().then(() => {
@@ -242,8 +243,8 @@ describe("dead", () => {
     await left;
   });
 
-  test("of the last other, as I tell of my leave for the last time, ends it once", async () => {
-    // After how many words that is depends on the size of the cluster, so each number is tried.
+  test("from the last peer, during the final gossip of a leave, ends the leave once", async () => {
+    // The number of transmissions before the last depends on the cluster size, so try every number.
     for (let told = 0; told < 20; told++) {
       const me = await knowing("a");
       const left = me.membership.leave();
@@ -253,7 +254,7 @@ describe("dead", () => {
     }
   });
 
-  test("of myself is refuted, but when I leave", async () => {
+  test("about this node is refuted, unless this node is leaving", async () => {
     const me = await knowing("a");
     const own = me.view("me")!.incarnation;
     me.hear("a", dead("me", own, "a"));
@@ -261,7 +262,7 @@ describe("dead", () => {
     const left = me.membership.leave();
     me.hear("a", dead("me", own + 1, "a"));
     me.hear("a", suspect("me", own + 1, "a"));
-    // Nor does what it says of itself replace its last word.
+    // A metadata update does not override the leave message either.
     me.membership.updateMeta();
     expect(me.held("me")).toBe(`left ${own + 1}`);
     await me.time.pass(6000);

@@ -1,9 +1,10 @@
-// The cases of memberlist's queue_test.go.
+// The cases follow memberlist's queue_test.go. A prefix in a title names the corresponding test
+// there.
 
 import { describe, expect, test } from "vitest";
 import { BroadcastQueue } from "../../../cluster/membership/broadcast-queue.ts";
 
-/** "1. this is a test." and so on: 18 bytes each. */
+/** Returns a queue with four messages of 18 bytes each, the size used in memberlist's tests. */
 function filled(): BroadcastQueue {
   const queue = new BroadcastQueue();
   for (const name of ["test", "foo", "bar", "baz"]) queue.add(name, new Uint8Array(18));
@@ -14,8 +15,8 @@ function names(queue: BroadcastQueue): string[] {
   return queue.listInSendOrder().map(({ name }) => name);
 }
 
-describe("the queue of rumours", () => {
-  test("Queue: a newer rumour of a name replaces the older one", () => {
+describe("the broadcast queue", () => {
+  test("Queue: a newer rumour replaces an older rumour with the same name", () => {
     const queue = new BroadcastQueue();
     for (const name of ["test", "foo", "bar"]) queue.add(name, new Uint8Array(1));
     expect(names(queue)).toEqual(["bar", "foo", "test"]);
@@ -26,26 +27,26 @@ describe("the queue of rumours", () => {
     expect([queue.length, done]).toEqual([3, 1]);
   });
 
-  test("GetBroadcasts: as many as fit, with what each costs besides", () => {
+  test("GetBroadcasts: takes as many rumours as fit, including their overhead", () => {
     expect(filled().take(2, 80, 100)).toHaveLength(4);
     expect(filled().take(3, 80, 100)).toHaveLength(3);
     expect(new BroadcastQueue().take(3, 80, 100)).toEqual([]);
   });
 
-  test("GetBroadcasts_Limit: each is told twice and then dropped", () => {
+  test("GetBroadcasts_Limit: drops a rumour once it reaches the transmission limit", () => {
     const queue = filled();
     const taken = [1, 2, 3, 4].map(() => queue.take(3, 80, 2).length);
     expect(taken).toEqual([3, 3, 2, 0]);
     expect(queue.length).toBe(0);
   });
 
-  test("a shorter one fills what a longer one leaves", () => {
+  test("a shorter rumour fills the space that a longer rumour leaves", () => {
     const queue = new BroadcastQueue();
     for (const length of [10, 30, 25]) queue.add(`${length}`, new Uint8Array(length));
     expect(queue.take(0, 42, 9).map(({ length }) => length)).toEqual([30, 10]);
   });
 
-  test("Ordering: those told least often come first", () => {
+  test("Ordering: the rumours with the fewest transmissions come first", () => {
     const queue = new BroadcastQueue();
     [0, 10, 3, 4, 7].forEach((transmits, i) => {
       queue.add(`m${i}`, new Uint8Array(1), undefined, transmits);
@@ -54,7 +55,7 @@ describe("the queue of rumours", () => {
     expect(transmits.reverse()).toEqual([10, 7, 4, 3, 0]);
   });
 
-  test("Prune: the first two go, and are told of", () => {
+  test("Prune: drops the two oldest rumours, and calls their callbacks", () => {
     const queue = new BroadcastQueue();
     const gone: string[] = [];
     for (const name of ["test", "foo", "bar", "baz"]) {

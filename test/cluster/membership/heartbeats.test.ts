@@ -1,4 +1,5 @@
-// The phi accrual detector: heartbeats by gossip, verdicts of one's own.
+// Tests the phi accrual detector: heartbeats spread by gossip, but each node decides locally which
+// members are down.
 
 import { describe, expect, test } from "vitest";
 import type { Part } from "../../../cluster/membership/member-messages.ts";
@@ -15,7 +16,9 @@ function beat(node: string, heartbeat: number, incarnation = 1, wantsAnswer = fa
   return { kind: "beats", wantsAnswer, beats: [{ node, incarnation, heartbeat }] };
 }
 
-/** Both beat once a second, for so long. */
+/**
+ * Delivers one heartbeat per second for each of the nodes a and b, for the given number of seconds.
+ */
 async function beating(me: OneMember, seconds: number, from = 1): Promise<void> {
   for (let i = from; i < from + seconds; i++) {
     me.hear("b", beat("a", i));
@@ -24,8 +27,8 @@ async function beating(me: OneMember, seconds: number, from = 1): Promise<void> 
   }
 }
 
-describe("by phi accrual", () => {
-  test("who is silent for 18.42 mean intervals is dead here, and nobody is told", async () => {
+describe("with the phi accrual detector", () => {
+  test("a node silent for 18.42 mean intervals is dead locally, without gossip", async () => {
     const me = await started();
     await beating(me, 60);
     const lastMs = me.time.clock.nowMs() - 1000;
@@ -43,12 +46,12 @@ describe("by phi accrual", () => {
     const told = me.take().flatMap(({ parts }) => parts.map(({ kind }) => kind));
     expect(told).not.toContain("suspect");
     expect(told).not.toContain("dead");
-    // One heartbeat, from whomever, and it is back.
+    // A single new heartbeat, relayed by any node, revives the member.
     me.hear("b", beat("a", 61));
     expect([me.held("a"), me.membership.isUp("a")]).toEqual(["alive 1", true]);
   });
 
-  test("an old heartbeat, or one of an earlier incarnation, is no sign of life", async () => {
+  test("an old heartbeat, or one from an earlier incarnation, is ignored", async () => {
     const me = await started();
     await beating(me, 40);
     for (let i = 0; i < 30; i++) {
@@ -58,7 +61,7 @@ describe("by phi accrual", () => {
     expect(me.held("a")).toBe("dead 1");
   });
 
-  test("the receiver answers with what it knows better, and asks for what is new", async () => {
+  test("the receiver returns newer heartbeats, and requests unknown members' state", async () => {
     const me = await started();
     await beating(me, 3);
     me.take();
@@ -72,7 +75,7 @@ describe("by phi accrual", () => {
     expect(me.take()).toEqual([]);
   });
 
-  test("each round its own heartbeat goes up, to one that is up", async () => {
+  test("a node increments and sends its own heartbeat in every round", async () => {
     const me = await started();
     await me.time.pass(5500);
     const beats = me.takeParts("beats").flatMap((it) => it.beats);
@@ -81,10 +84,10 @@ describe("by phi accrual", () => {
     expect(own.length).toBeGreaterThanOrEqual(5);
   });
 
-  test("there is no verdict for five intervals after a stall of one's own", async () => {
+  test("no member is declared dead for five intervals after a local stall", async () => {
     const me = await started();
     await beating(me, 30);
-    // Nothing happens here for half a minute: not even timers.
+    // Stall this node for 30 seconds, during which not even its timers fire.
     let heldUntilMs = 0;
     const { timers } = me.time;
     const after = timers.after;
@@ -99,18 +102,18 @@ describe("by phi accrual", () => {
     expect(me.probes.marks()["membership reached no verdict after a stall"]).toBeGreaterThan(0);
   });
 
-  test("by the normal model a regular rhythm is missed sooner", async () => {
+  test("the normal model detects the end of regular heartbeats sooner", async () => {
     const me = await started({ profile: { phiModel: "normal" } });
     await beating(me, 60);
     const lastMs = me.time.clock.nowMs() - 1000;
     await me.time.pass(20_000);
     const found = me.events.find(({ kind }) => kind === "dead")!;
-    // One interval, three of pause, and some deviations.
+    // One interval, plus the allowed pause of three intervals, plus a few standard deviations.
     expect(found.atMs - lastMs).toBeGreaterThan(4000);
     expect(found.atMs - lastMs).toBeLessThan(7000);
   });
 
-  test("who is silent for very long is dead for all, and then forgotten", async () => {
+  test("a node silent for reapMs is declared dead to all members, and later removed", async () => {
     const me = await started({ profile: { reapMs: 60_000 } });
     const rounds = async (seconds: number, from: number): Promise<void> => {
       for (let i = from; i < from + seconds; i++) {
@@ -124,14 +127,14 @@ describe("by phi accrual", () => {
     await rounds(30, 91);
     const said = me.takeParts("dead");
     expect(said[0]).toEqual(dead("a", 1, "me"));
-    // From another's list it does not come back.
+    // Another member's list does not revive the node.
     me.hear("b", me.state("a", "alive", 1));
     expect(me.held("a")).toBe("dead 1");
     await rounds(60, 121);
     expect([me.held("a"), me.held("b")]).toEqual(["unknown", "alive 1"]);
   });
 
-  test("who left, or is dead to others, is not judged", async () => {
+  test("a member that has left is neither declared dead nor revived by a heartbeat", async () => {
     const me = await started();
     me.hear("x", dead("a", 1, "a"));
     await me.time.pass(60_000);

@@ -8,8 +8,8 @@ function open(disk: MemoryDisk, node = "n1"): IncarnationFile {
   return new IncarnationFile({ files: disk.mount(), dir: "/data/members", node });
 }
 
-describe("the incarnation on the disk", () => {
-  test("begins at 1, and after each start above all that was reserved", () => {
+describe("the incarnation file", () => {
+  test("starts at 1, and after each restart above all reserved incarnations", () => {
     const disk = new MemoryDisk();
     let highest = 0;
     for (let start = 0; start < 5; start++) {
@@ -22,7 +22,7 @@ describe("the incarnation on the disk", () => {
     }
   });
 
-  test("is anew where the file is another node's, cut or changed", () => {
+  test("restarts at 1 if it belongs to another node, or is truncated or corrupted", () => {
     for (const spoil of ["node", "cut", "flip", "magic"]) {
       const disk = new MemoryDisk();
       open(disk);
@@ -36,7 +36,7 @@ describe("the incarnation on the disk", () => {
     }
   });
 
-  test("a full disk is no reason to be silent", () => {
+  test("does not throw on a full disk, and only fails to extend its lease", () => {
     const disk = new MemoryDisk();
     const file = open(disk);
     disk.capacityBytes = 0;
@@ -46,14 +46,14 @@ describe("the incarnation on the disk", () => {
     expect(file.reserve(file.first + 100_001)).toBe(true);
   });
 
-  test("a full disk is one to begin", () => {
+  test("cannot be opened on a full disk", () => {
     const disk = new MemoryDisk();
     disk.capacityBytes = 0;
     expect(() => open(disk)).toThrow(expect.objectContaining({ code: "ENGINE_NO_SPACE" }));
   });
 });
 
-test("any bytes are the file that was written, or none", () => {
+test("a damaged incarnation file is treated as missing, and never misread", () => {
   const disk = new MemoryDisk();
   open(disk);
   const [[name, sample]] = [...disk.files()] as [[string, Uint8Array]];
@@ -65,7 +65,7 @@ test("any bytes are the file that was written, or none", () => {
     refusals: [],
     takes(input) {
       const { first } = open(new MemoryDisk(new Map([[name, input]])));
-      if (first !== 1 && first !== next) throw new Error(`begins at ${first}`);
+      if (first !== 1 && first !== next) throw new Error(`unexpected first incarnation ${first}`);
       return first === next;
     },
   });

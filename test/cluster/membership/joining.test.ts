@@ -1,4 +1,4 @@
-// Who is let in, and who is not: both sides are told why.
+// Tests which nodes are admitted to the cluster. Both sides of a refusal report its reason.
 
 import { describe, expect, test } from "vitest";
 import type { RefusedEvent } from "../../../cluster/membership/events.ts";
@@ -17,7 +17,7 @@ function refusals(me: OneMember): RefusedEvent[] {
   return me.events.filter((it): it is RefusedEvent => it.kind === "refused");
 }
 
-/** Datagrams between real members that are the only ones of their names. */
+/** Connects real members with unique names, by delivering their datagrams every millisecond. */
 function connect(...members: readonly [string, OneMember][]): void {
   const time = members[0]![1].time;
   const deliver = (): void => {
@@ -36,8 +36,8 @@ function connect(...members: readonly [string, OneMember][]): void {
   deliver();
 }
 
-describe("a newcomer", () => {
-  test("asks its seeds until one lets it in, and not itself", async () => {
+describe("a joining node", () => {
+  test("sends join requests to its seeds, except itself, until one admits it", async () => {
     const me = new OneMember({ seeds: ["me", "s1", "s2"] });
     await me.membership.start();
     await me.time.pass(3500);
@@ -50,7 +50,7 @@ describe("a newcomer", () => {
     expect(me.held("a")).toBe("alive 1");
   });
 
-  test("asks again when it knows fewer than there are", async () => {
+  test("repeats the request if it received fewer members than the cluster has", async () => {
     const me = new OneMember({ seeds: ["s"] });
     await me.membership.start();
     me.take();
@@ -61,19 +61,19 @@ describe("a newcomer", () => {
     me.hear("s", head, { kind: "welcome", wallMs: 0, members: 3 }, me.state("a", "alive", 1));
     await me.time.pass(15_000);
     expect(me.takeParts("join")).toEqual([]);
-    // Not when some of them die either.
+    // It does not send further requests when members die later.
     await me.time.pass(60_000);
     expect([me.held("a"), me.takeParts("join")]).toEqual(["dead 1", []]);
   });
 
-  test("without seeds is the first", async () => {
+  test("without other seeds becomes the first member", async () => {
     const me = new OneMember({ seeds: ["me"] });
     await me.membership.start();
     expect(me.events).toEqual([{ kind: "joined", atMs: 0, node: "me", by: "me" }]);
     expect(me.membership.isUp("me")).toBe(true);
   });
 
-  test("gets the whole list, in datagrams that fit", async () => {
+  test("receives the complete member list, in datagrams within the size limit", async () => {
     const me = new OneMember();
     await me.membership.start();
     const meta = new Uint8Array(100).fill(7);
@@ -94,8 +94,8 @@ describe("a newcomer", () => {
   });
 });
 
-describe("refused with the reason, on both sides", () => {
-  test("a node of another cluster", async () => {
+describe("a join is refused, and both sides report the reason", () => {
+  test("if the node belongs to another cluster", async () => {
     const time = createTime();
     const inside = new OneMember({ time, node: "inside" });
     const outside = new OneMember({ time, node: "out", cluster: "there", seeds: ["inside"] });
@@ -107,13 +107,14 @@ describe("refused with the reason, on both sides", () => {
     expect(refusals(inside)[0]).toMatchObject({ node: "out", by: "inside", reason: "cluster" });
     expect(refusals(outside)[0]).toMatchObject({ node: "out", by: "inside", reason: "cluster" });
     expect(refusals(outside)[0]!.message).toBe(
-      'out was refused by inside: this node is of the cluster "there", the other of the cluster ' +
-        '"here": give both the same name, or take that node out of the seeds',
+      'out was refused by inside: this node belongs to cluster "there", but the other node ' +
+        'belongs to cluster "here"; use the same cluster name on both nodes, or remove the ' +
+        "other node from the seeds",
     );
     expect([inside.held("out"), outside.held("inside")]).toEqual(["unknown", "unknown"]);
   });
 
-  test("a node whose clock is far ahead, or behind", async () => {
+  test("if the node's clock is far ahead or behind", async () => {
     for (const aheadMs of [61_000, -61_000]) {
       const time = createTime();
       const wall = (byMs: number) => () => 1e12 + time.clock.nowMs() + byMs;
@@ -131,13 +132,15 @@ describe("refused with the reason, on both sides", () => {
       const [told] = refusals(outside);
       expect(told).toMatchObject({ node: "out", by: "inside", reason: "clock" });
       const where = aheadMs > 0 ? "behind" : "ahead of";
-      expect(told!.message).toMatch(new RegExp(`6[01]\\d+ ms ${where} the one here, and 60000 ms`));
+      expect(told!.message).toMatch(
+        new RegExp(`6[01]\\d+ ms ${where} this node's clock, and the limit is 60000 ms`),
+      );
       expect(refusals(inside)[0]).toMatchObject({ node: "out", by: "inside", reason: "clock" });
       expect([inside.held("out"), outside.held("inside")]).toEqual(["unknown", "unknown"]);
     }
   });
 
-  test("a welcome from whoever's clock is far off is none", async () => {
+  test("if the welcome comes from a seed whose clock is far off", async () => {
     const me = new OneMember({ seeds: ["s"] });
     await me.membership.start();
     const head = { kind: "exchange", list: "welcome" } as const;
@@ -146,7 +149,7 @@ describe("refused with the reason, on both sides", () => {
     expect(refusals(me)[0]).toMatchObject({ node: "me", by: "s", reason: "clock" });
   });
 
-  test("a node with the other detector", async () => {
+  test("if the node uses a different failure detector", async () => {
     const time = createTime();
     const inside = new OneMember({ time, node: "inside" });
     const outside = new OneMember({ time, node: "out", detector: "phi", seeds: ["inside"] });
@@ -159,8 +162,11 @@ describe("refused with the reason, on both sides", () => {
   });
 });
 
-describe("a name that is taken", () => {
-  /** `answers` is the process that a ping to the name reaches, if any. */
+describe("if a node name is already in use", () => {
+  /**
+   * A second process joins as node a. `responderBoot` is the boot id of the process that responds
+   * to the ping for that name, if any.
+   */
   async function joinAgain(answers: number | undefined): Promise<OneMember> {
     const me = new OneMember();
     await me.membership.start();
@@ -178,7 +184,7 @@ describe("a name that is taken", () => {
     return me;
   }
 
-  test("by a process that answers: the newcomer is refused", async () => {
+  test("and the known process responds, the new process is refused", async () => {
     const me = await joinAgain(1);
     expect(me.view("a")).toMatchObject({ incarnation: 5, boot: 1 });
     expect(refusals(me)).toHaveLength(1);
@@ -187,14 +193,17 @@ describe("a name that is taken", () => {
     expect(refused).toMatchObject({ boot: 2, reason: "duplicate" });
   });
 
-  test.each([2, undefined])("by the newcomer before it was restarted: it is let in", async (it) => {
-    const me = await joinAgain(it);
-    expect(me.view("a")).toMatchObject({ incarnation: 9, boot: 2 });
-    expect(me.takeParts("welcome").length).toBeGreaterThan(0);
-    expect(refusals(me)).toEqual([]);
-  });
+  test.each([2, undefined])(
+    "by an earlier process of the node, the new one is admitted",
+    async (it) => {
+      const me = await joinAgain(it);
+      expect(me.view("a")).toMatchObject({ incarnation: 9, boot: 2 });
+      expect(me.takeParts("welcome").length).toBeGreaterThan(0);
+      expect(refusals(me)).toEqual([]);
+    },
+  );
 
-  test("who is refused takes no part, and another process of that name does not mind", async () => {
+  test("the refused process stops, but other processes ignore the refusal", async () => {
     const me = new OneMember({ seeds: ["s"] });
     await me.membership.start();
     const refused = { kind: "refused", reason: "duplicate", cluster: CLUSTER, wallMs: 0 } as const;
@@ -203,14 +212,14 @@ describe("a name that is taken", () => {
     me.hear("s", { ...refused, boot: me.view("me")!.boot });
     expect(me.membership.members()).toEqual([]);
     expect(refusals(me)[0]!.message).toMatch(
-      /another process has that name: give each node a name/,
+      /another process is already using this node name; use a unique name/,
     );
     me.take();
     await me.time.pass(20_000);
     expect(me.take()).toEqual([]);
   });
 
-  test("two that got in find out by their claims, and the one that began later ends", async () => {
+  test("and both processes were admitted, the one that started later stops", async () => {
     for (const isLater of [true, false]) {
       const me = new OneMember({ wallMs: () => 1e12 });
       await me.membership.start();
@@ -225,7 +234,7 @@ describe("a name that is taken", () => {
     }
   });
 
-  test("what an earlier process of the node said is no rival", async () => {
+  test("messages from an earlier process of this node are not treated as a conflict", async () => {
     const me = new OneMember({ wallMs: () => 1e12 });
     await me.membership.start();
     const { boot } = me.view("me")!;
@@ -237,8 +246,8 @@ describe("a name that is taken", () => {
   });
 });
 
-describe("bytes that are no message", () => {
-  test("change nothing, in the middle of a datagram too", async () => {
+describe("a member ignores", () => {
+  test("an entire datagram if any part of it is malformed", async () => {
     const me = new OneMember();
     await me.membership.start();
     me.hear("x", me.alive("a", 1));
@@ -251,7 +260,7 @@ describe("bytes that are no message", () => {
     expect([me.held("a"), me.take()]).toEqual(["alive 1", []]);
   });
 
-  test("nor does anything before the start or after the end", async () => {
+  test("all messages before it starts and after it stops", async () => {
     const me = new OneMember();
     me.hear("x", me.alive("a", 1));
     await me.membership.start();

@@ -12,7 +12,7 @@ const meta = new Uint8Array([1, 2, 3]);
 const boot = 2 ** 52 - 1;
 const HEAD = { cluster: 2 ** 32 - 1, boot, incarnation: 65_537 };
 
-/** With the bytes of each, which nodes of other versions count on. */
+/** Each part with its encoding in hexadecimal, on which nodes of other versions rely. */
 const PARTS: readonly (readonly [Part, string])[] = [
   [{ kind: "ping", number: 2 ** 40 }, "01808080808020"],
   [{ kind: "pingRequest", number: 7, target: "n2" }, "0207026e32"],
@@ -55,22 +55,22 @@ function encode(parts: readonly Part[]): Uint8Array {
   return encodeDatagram(HEAD, parts.map(encodePart));
 }
 
-describe("what members say", () => {
-  test.each(PARTS)("%j has its bytes, and comes back", (part, hex) => {
+describe("the membership codec", () => {
+  test.each(PARTS)("encodes %j to fixed bytes, and decodes it again", (part, hex) => {
     expect(Buffer.from(encodePart(part)).toString("hex")).toBe(hex);
     expect(decodeDatagram(encode([part]))).toMatchObject({ ...HEAD, parts: [part] });
   });
 
-  test("all parts come back from one datagram", () => {
+  test("decodes all parts from one datagram", () => {
     expect(decodeDatagram(encode(ALL)).parts).toEqual(ALL);
   });
 
-  test("a datagram has its head, and then its parts", () => {
+  test("writes the header of a datagram, followed by its parts", () => {
     const hex = "01ffffffff0fffffffffffffff07818004018080808080200207026e32";
     expect(Buffer.from(encode(ALL.slice(0, 2))).toString("hex")).toBe(hex);
   });
 
-  test("what is none is refused, and whatever is taken has one form", () => {
+  test("rejects malformed datagrams, and accepts only canonical encodings", () => {
     const encodeWhole = ({ parts, ...head }: Datagram) =>
       encodeDatagram(head, parts.map(encodePart));
     const datagrams = ALL.map((part, i) =>
@@ -80,23 +80,23 @@ describe("what members say", () => {
   });
 
   test.each([
-    [[], "it ends in the middle of a number"],
-    [[2, 1, 1, 1, 1], "another format of membership"],
-    [[1, 1, 1, 1], "it ends in the middle of a number"],
-    [[1, 1, 1, 1, 77], "a part of a kind that there is not"],
-    [[1, 255, 255, 255, 255, 16, 1, 1, 1], "a hash of a cluster beyond 32 bits"],
-    [[1, 1, 1, 1, 11, 9], "a kind of list that there is not"],
+    [[], "a truncated varint"],
+    [[2, 1, 1, 1, 1], "unsupported membership format version"],
+    [[1, 1, 1, 1], "a truncated varint"],
+    [[1, 1, 1, 1, 77], "a membership message of unknown kind"],
+    [[1, 255, 255, 255, 255, 16, 1, 1, 1], "cluster hash exceeds 32 bits"],
+    [[1, 1, 1, 1, 11, 9], "unknown kind of member list"],
     [[1, 1, 1, 1, 13, 2, 0], "a flag that is neither 0 nor 1"],
-    [[1, 1, 1, 1, 13, 1, 1, 127], "a name of a node that is too long, or empty"],
-    [[1, 1, 1, 1, 14, 1, 1, 42], "a name of a node with characters that it may not have"],
-  ])("%j is no datagram", (bytes, what) => {
+    [[1, 1, 1, 1, 13, 1, 1, 127], "a node name that is empty, too long or truncated"],
+    [[1, 1, 1, 1, 14, 1, 1, 42], "a node name with invalid characters"],
+  ])("rejects the bytes %j", (bytes, what) => {
     expect(() => decodeDatagram(Uint8Array.from(bytes))).toThrow(what);
   });
 
-  test("beyond its bounds a part is none", () => {
+  test("rejects an incarnation or metadata above its limit", () => {
     const alive = { kind: "alive", node: "n1", incarnation: 1, boot, meta } as const;
     expect(() => decodeDatagram(encode([{ ...alive, incarnation: 2 ** 48 }]))).toThrow(/2\^48/);
     const long = { ...alive, meta: new Uint8Array(129) };
-    expect(() => decodeDatagram(encode([long]))).toThrow(/says too much of itself/);
+    expect(() => decodeDatagram(encode([long]))).toThrow(/node metadata is too long/);
   });
 });

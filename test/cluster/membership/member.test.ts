@@ -17,8 +17,8 @@ function listOf(count: number, seed: number): MemberList {
   return list;
 }
 
-describe("the list of members", () => {
-  test("those who are gone for long leave the order with the next round", () => {
+describe("the member list", () => {
+  test("drops long-dead members from the probe order in the next round", () => {
     const states = ["dead", "alive", "dead", "left", "left", "alive", "dead", "alive"] as const;
     const old = new Set(["n1", "n5", "n7"]);
     const list = new MemberList({
@@ -38,7 +38,7 @@ describe("the list of members", () => {
     expect([...list.all()]).toHaveLength(8);
   });
 
-  test.each([1, 2, 3])("everybody is probed once in a round, seed %i", (seed) => {
+  test.each([1, 2, 3])("probes every member once per round (seed %i)", (seed) => {
     const list = listOf(10, seed);
     const rounds = [0, 1, 2].map(() => Array.from({ length: 9 }, () => list.nextToProbe()!.node));
     for (const round of rounds) expect([...round].sort()).toEqual(rounds[0]!.toSorted());
@@ -46,7 +46,7 @@ describe("the list of members", () => {
     expect(rounds[1]).not.toEqual(rounds[0]);
   });
 
-  test("whoever stays is probed within 2n - 1 probes, newcomers or not", () => {
+  test("probes every member within 2n - 1 probes, even while members join", () => {
     for (let seed = 1; seed <= 50; seed++) {
       const list = listOf(8, seed);
       const lastAt = new Map<string, number>();
@@ -62,7 +62,7 @@ describe("the list of members", () => {
     }
   });
 
-  test("newcomers get a random place", () => {
+  test("inserts new members at a random position in the probe order", () => {
     const places = new Set<number>();
     for (let seed = 1; seed <= 60; seed++) {
       const list = listOf(6, seed);
@@ -74,7 +74,7 @@ describe("the list of members", () => {
     expect(places.size).toBeGreaterThan(4);
   });
 
-  test("the dead are not probed, leave the order, and come back", () => {
+  test("skips dead members and drops them from the order, until they are revived", () => {
     const list = listOf(4, 1);
     const dead = list.get("n2")!;
     dead.state = "dead";
@@ -89,12 +89,12 @@ describe("the list of members", () => {
     expect([list.length, list.get("n2")]).toEqual([3, undefined]);
   });
 
-  test("nobody is there to probe", () => {
+  test("has no member to probe if this node is alone", () => {
     expect(listOf(1, 1).nextToProbe()).toBeUndefined();
     expect(listOf(0, 1).nextToProbe()).toBeUndefined();
   });
 
-  test("somebody is drawn where anybody is meant", () => {
+  test("always picks a member if any member matches the filter", () => {
     for (const count of [2, 9, 50]) {
       const list = listOf(count, count);
       for (let i = 0; i < 2000; i++) {
@@ -105,7 +105,7 @@ describe("the list of members", () => {
     }
   });
 
-  test.each([6, 100])("draws are different others that are meant, of %i", (count) => {
+  test.each([6, 100])("picks distinct other members that match the filter, among %i", (count) => {
     const list = listOf(count, 5);
     const seen = new Set<string>();
     for (let i = 0; i < 300; i++) {

@@ -1,4 +1,4 @@
-// One real member among others that the test plays.
+// A harness with one real member. The test plays the other members by delivering their messages.
 
 import type { MembershipEvent } from "../../../cluster/membership/events.ts";
 import { hashName } from "../../../cluster/membership/incarnation-file.ts";
@@ -43,9 +43,9 @@ export class OneMember {
   readonly changes: [NodeId, boolean][] = [];
   readonly metas: [NodeId, string][] = [];
   sent: Sent[] = [];
-  /** What this node says of itself. */
+  /** The metadata that this node advertises. */
   meta = NO_META;
-  /** Of datagrams that others send, unless told. */
+  /** The boot id (process id) in the messages of each simulated node. The default is 1. */
   boots = new Map<NodeId, number>();
 
   constructor(options: OneMemberOptions = {}) {
@@ -79,7 +79,7 @@ export class OneMember {
     this.membership.onChange((of, isUp) => this.changes.push([of, isUp]));
   }
 
-  /** Parts from another node, in one datagram. */
+  /** Delivers the parts from another node, in one datagram. */
   hear(from: NodeId, ...parts: Part[]): void {
     this.membership.receive(from, datagramOf(this.bootOf(from), ...parts));
   }
@@ -101,20 +101,20 @@ export class OneMember {
     return this.membership.members().find((it) => it.node === node);
   }
 
-  /** State and incarnation. */
+  /** Returns this node's view of a member as "state incarnation", or "unknown". */
   held(node: NodeId): string {
     const view = this.view(node);
     return view === undefined ? "unknown" : `${view.state} ${view.incarnation}`;
   }
 
-  /** What was sent since the last call. */
+  /** Returns the datagrams sent since the last call, and clears them. */
   take(): Sent[] {
     const { sent } = this;
     this.sent = [];
     return sent;
   }
 
-  /** Parts of a kind that were sent since the last call, to whomever. */
+  /** Like `takeSent`, but returns only the parts of the given kind, for all recipients. */
   takeParts<Kind extends Part["kind"]>(kind: Kind): (Part & { kind: Kind })[] {
     const parts = this.take().flatMap((it) => [...it.parts]);
     return parts.filter((it): it is Part & { kind: Kind } => it.kind === kind);
@@ -146,7 +146,10 @@ export async function started(options: OneMemberOptions = {}) {
   return me;
 }
 
-/** It knows the node, and has told everybody. */
+/**
+ * Starts a member that knows the given nodes as alive at incarnation 11, and has finished gossiping
+ * that they joined. Its recorded events and datagrams are cleared.
+ */
 export async function knowing(...nodes: string[]): Promise<OneMember> {
   const me = await started();
   for (const node of nodes) me.hear("x", me.alive(node, 10));

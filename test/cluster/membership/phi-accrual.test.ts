@@ -1,5 +1,5 @@
-// The vectors of Akka's AccrualFailureDetectorSpec and Cassandra's ArrivalWindowTest and
-// BoundedStatsDequeTest.
+// The test vectors come from Akka's AccrualFailureDetectorSpec, and from Cassandra's
+// ArrivalWindowTest and BoundedStatsDequeTest.
 
 import { describe, expect, test } from "vitest";
 import {
@@ -32,7 +32,7 @@ describe("the normal model", () => {
     expect(Math.abs(cdf(computeNormalPhi(elapsed, 0, 10)) - expected)).toBeLessThan(tolerance);
   });
 
-  test("of other means and deviations, and at both ends", () => {
+  test("computes phi for other means and deviations, and at both extremes", () => {
     expect(Math.abs(cdf(computeNormalPhi(22, 20, 3)) - 0.7475)).toBeLessThan(0.001);
     expect(Math.abs(computeNormalPhi(10, 0, 1) - 38)).toBeLessThan(1);
     expect(computeNormalPhi(-25, 0, 1) + 0).toBe(0);
@@ -52,7 +52,7 @@ describe("the normal model", () => {
 
   const base = { window: 1000, firstMs: 1000, deviationMinMs: 100, pauseMs: 0, threshold: 8 };
 
-  test("after one heartbeat there is an estimate", () => {
+  test("estimates phi after a single heartbeat", () => {
     const arrivals = new NormalArrivals(base);
     expect(arrivals.phi(5000)).toBe(0);
     arrivals.recordBeat(0);
@@ -61,14 +61,14 @@ describe("the normal model", () => {
     expect(arrivals.phi(3000)).toBeGreaterThan(15);
   });
 
-  test("threshold 3: alive at 1200, dead at 8200", () => {
+  test("with threshold 3, regards a node as alive at 1200 ms and dead at 8200 ms", () => {
     const arrivals = new NormalArrivals({ ...base, threshold: 3 });
     for (const atMs of [0, 1000, 1100]) arrivals.recordBeat(atMs);
     expect(arrivals.phi(1200)).toBeLessThan(3);
     expect(arrivals.phi(8200)).toBeGreaterThan(3);
   });
 
-  test("a long gap is not counted, so that the next one is seen", () => {
+  test("excludes a long gap from its statistics, so it still detects the next gap", () => {
     const arrivals = new NormalArrivals({ ...base, pauseMs: 3000 });
     let nowMs = 0;
     const regular = (): void => {
@@ -87,7 +87,7 @@ describe("the normal model", () => {
 });
 
 describe("the exponential model", () => {
-  test("five arrivals 111 ms apart", () => {
+  test("computes the expected phi for five arrivals 111 ms apart", () => {
     const arrivals = new ExponentialArrivals({ window: 4, firstMs: 2000, longestMs: 2000 });
     expect(arrivals.phi(100)).toBe(0);
     for (const atMs of [111, 222, 333, 444, 555]) arrivals.recordBeat(atMs);
@@ -95,14 +95,14 @@ describe("the exponential model", () => {
     expect(Math.abs(arrivals.phi(3000) / Math.LOG10E - 22.03)).toBeLessThan(0.01);
   });
 
-  test("at threshold 8 a node is dead after 18.42 mean intervals", () => {
+  test("with threshold 8, regards a node as dead after 18.42 mean intervals", () => {
     const arrivals = new ExponentialArrivals({ window: 1000, firstMs: 1000, longestMs: 2000 });
     for (let i = 0; i <= 50; i++) arrivals.recordBeat(i * 1000);
     expect(arrivals.phi(50_000 + 18_420)).toBeLessThan(8);
     expect(arrivals.phi(50_000 + 18_430)).toBeGreaterThan(8);
   });
 
-  test("an outage says nothing of the rhythm", () => {
+  test("excludes an outage from the mean interval", () => {
     const arrivals = new ExponentialArrivals({ window: 4, firstMs: 100, longestMs: 2000 });
     for (const atMs of [0, 100, 60_000, 60_100]) arrivals.recordBeat(atMs);
     expect(arrivals.phi(60_200) / Math.LOG10E).toBeCloseTo(1, 6);
@@ -110,13 +110,13 @@ describe("the exponential model", () => {
 });
 
 describe("the window of intervals", () => {
-  test("mean and variance", () => {
+  test("computes the mean and the variance", () => {
     const window = windowOf(20, [100, 200, 125, 340, 130]);
     expect(window.mean).toBeCloseTo(179, 5);
     expect(window.variance).toBeCloseTo(7584, 5);
   });
 
-  test("the oldest makes room", () => {
+  test("drops the oldest interval when it is full", () => {
     const window = windowOf(3, [100, 110, 90]);
     expect([window.mean, window.variance]).toEqual([100, expect.closeTo(66.6667, 3)]);
     window.add(140);
@@ -127,7 +127,7 @@ describe("the window of intervals", () => {
     expect(window.variance).toBeCloseTo(688.8889, 3);
   });
 
-  test("holds the last ones in order", () => {
+  test("holds the most recent intervals, in order", () => {
     const four = windowOf(4, [1, 2, 3, 4, 5]);
     expect([four.toArray(), four.mean]).toEqual([[2, 3, 4, 5], 3.5]);
     const upTo1000 = Array.from({ length: 1001 }, (_, i) => i);

@@ -1,4 +1,4 @@
-// Whole nodes that find out by themselves who is up.
+// Tests complete nodes that use membership to detect which nodes are up.
 
 import { expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";
@@ -13,11 +13,11 @@ import { createTime } from "./virtual-time.ts";
 
 const ALL = { consistency: { level: "ALL" } } as const;
 
-/** A death is known to all long before; phi accrual has no suspects. */
+/** Each row's time is ample for all nodes to detect a failure. Phi accrual has no suspect state. */
 test.each([
   ["swim", 15_000, ["joined", "suspect", "dead", "alive"]],
   ["phi", 60_000, ["joined", "dead", "alive"]],
-] as const)("by %s, a node that died is not asked again until it is back", async (...row) => {
+] as const)("with %s, requests skip a dead node until it restarts", async (...row) => {
   const [detector, detectionMs, expected] = row;
   const events: NodeEvent[] = [];
   const onEvent = (event: NodeEvent): number => events.push(event);
@@ -42,7 +42,7 @@ test.each([
   });
 });
 
-test("of two processes with one name the one that began later is barred", async () => {
+test("of two processes with the same name, the one that started later is rejected", async () => {
   for (const isLater of [true, false]) {
     const { clock, timers, pass } = createTime();
     const probes = new Probes(new Random(1));
@@ -73,13 +73,14 @@ test("of two processes with one name the one that began later is barred", async 
       presence.receive("x", datagramOf(1, { kind: "alive", ...word }));
     }
     await pass(2000);
-    const text = "CLUSTER_REFUSED: me was refused by me: another process has that name";
+    const text =
+      "CLUSTER_REFUSED: me was refused by me: another process is already using this node name";
     expect(barred.map((it) => it.slice(0, text.length))).toEqual(isLater ? [text] : []);
     presence.stop();
   }
 });
 
-test("who was never met counts as down after a while", async () => {
+test("a node that was never discovered counts as down after a grace period", async () => {
   await inCluster({ nodes: { dc1: 3 }, membership: { profile: "local" } }, async (cluster) => {
     for (const node of ["n1", "n2", "n3"]) cluster.world.machines.get(node)!.kill();
     cluster.world.machines.get("n1")!.start();

@@ -1,13 +1,22 @@
-// Probes, by one real member among others that the test plays.
+// Tests the probes of one real member. The test plays the other members.
 
 import { describe, expect, test } from "vitest";
 import type { NodeId } from "../../../cluster/runtime.ts";
 import { OneMember, type Sent } from "./one-member.ts";
 
-/** `cut`: for all but me. */
+/**
+ * How a simulated member behaves:
+ *  - `acks`: responds to pings, and relays the result of indirect probes;
+ *  - `silent`: never responds;
+ *  - `nacks`: ignores pings, and responds to every indirect probe request with a nack;
+ *  - `cut`: is reachable by all members except the node under test.
+ */
 type Behaviour = "acks" | "silent" | "nacks" | "cut";
 
-/** Others answer at once, as they behave; pings on behalf of others are answered by helpers. */
+/**
+ * Runs the member for `forMs`. The other members respond according to their behaviour, both to
+ * pings and to requests for indirect probes.
+ */
 async function run(
   others: Readonly<Record<NodeId, Behaviour>>,
   forMs: number,
@@ -42,7 +51,7 @@ async function run(
   return me;
 }
 
-/** Nobody answers but when the test does. */
+/** Starts a member whose peers respond only when the test delivers a message. */
 async function alone(...others: readonly NodeId[]): Promise<OneMember> {
   const me = new OneMember();
   await me.membership.start();
@@ -55,7 +64,7 @@ function pings(sent: readonly Sent[]): number {
 }
 
 describe("a probe", () => {
-  test("goes to each of the others in each round, and finds nobody silent", async () => {
+  test("goes to every other member in each round, and an ack prevents suspicion", async () => {
     const asked: NodeId[] = [];
     const me = await run({ a: "acks", b: "acks", c: "acks" }, 9500, (_, { to, parts }) => {
       if (parts.some(({ kind }) => kind === "ping")) asked.push(to);
@@ -67,7 +76,7 @@ describe("a probe", () => {
     expect(me.kinds()).not.toContain("suspect");
   });
 
-  test("without an answer is made by others, and makes a suspect at its end", async () => {
+  test("without an ack is repeated indirectly, and then makes the target suspect", async () => {
     let askedAtMs: number[] = [];
     const me = await run({ a: "silent", b: "acks", c: "acks" }, 4000, (_, { atMs, parts }) => {
       if (parts.some(({ kind }) => kind === "pingRequest")) askedAtMs.push(atMs);
@@ -75,32 +84,32 @@ describe("a probe", () => {
     const found = me.events.find(({ kind }) => kind === "suspect")!;
     expect(found).toMatchObject({ node: "a", incarnation: 1, by: "me" });
     askedAtMs = askedAtMs.filter((atMs) => atMs < found.atMs);
-    // Both helpers, half a second after the ping and half a second before the verdict.
+    // Both helpers are asked 500 ms after the ping, which is 500 ms before the suspicion.
     expect(askedAtMs.map((atMs) => Math.round(found.atMs - atMs))).toEqual([500, 500]);
-    // Both said that they were there: it counts nothing against me.
+    // Both helpers sent a nack, so the failed probe does not worsen this node's health score.
     expect(me.held("a")).toBe("suspect 1");
   });
 
-  test("that others can make finds nobody silent", async () => {
+  test("that succeeds indirectly causes no suspicion", async () => {
     const me = await run({ a: "cut", b: "acks" }, 20_000);
     expect(me.kinds()).not.toContain("suspect");
   });
 
-  test("a node that hears nobody probes ever more slowly: it is its own fault", async () => {
+  test("is sent less and less often by a node that gets no responses at all", async () => {
     const pingsOf = async (behaviour: Behaviour): Promise<number> => {
       let asked = 0;
-      // Few enough to be suspects all the while.
+      // The run is short enough for the members to stay suspect rather than become dead.
       await run({ a: behaviour, b: behaviour, c: behaviour }, 16_000, (_, sent) => {
         asked += pings([sent]);
       });
       return asked;
     };
     expect(await pingsOf("acks")).toBeGreaterThanOrEqual(15);
-    // One interval, then five when three helpers were silent, then eight.
+    // The gaps are one interval, then five after the helpers stayed silent, then eight.
     expect(await pingsOf("silent")).toBeLessThanOrEqual(7);
   });
 
-  test("each nack that is missing counts, and one that is there does not", async () => {
+  test("worsens the health score for each missing nack, but not for a received nack", async () => {
     const healthOf = async (helpers: Behaviour): Promise<number> => {
       let asked = 0;
       await run({ a: "silent", b: helpers, c: helpers, d: helpers }, 30_000, (me, sent) => {
@@ -108,11 +117,11 @@ describe("a probe", () => {
       });
       return asked;
     };
-    // Those who nack answer no pings here, and so are found silent too.
+    // Members that send nacks ignore pings in this test, so they become suspect too.
     expect(await healthOf("nacks")).toBeGreaterThan(await healthOf("silent"));
   });
 
-  test("for another: the answer goes there, or a nack shortly before its probe ends", async () => {
+  test("on behalf of another node relays the ack, or sends a nack before it ends", async () => {
     const me = await alone("a", "b");
     me.take();
     me.hear("b", { kind: "pingRequest", number: 77, target: "a" });
@@ -128,7 +137,7 @@ describe("a probe", () => {
     expect(me.takeParts("nack")).toEqual([{ kind: "nack", number: 78 }]);
   });
 
-  test("is answered, and whoever is not known is asked who it is", async () => {
+  test("is acknowledged, and an unknown sender is asked for its state", async () => {
     const me = await alone("a");
     me.take();
     me.hear("a", { kind: "ping", number: 5 });
@@ -140,11 +149,11 @@ describe("a probe", () => {
       { kind: "ack", number: 6 },
       { kind: "want", nodes: ["z"] },
     ]);
-    // A new process of a known name too.
+    // A new process with a known name is asked for its state too.
     me.boots.set("a", 9);
     me.hear("a", { kind: "ping", number: 7 });
     expect(me.takeParts("want")).toEqual([{ kind: "want", nodes: ["a"] }]);
-    // As many as there are, in datagrams that fit.
+    // A request for many members is answered in several datagrams, each within the size limit.
     for (let i = 0; i < 40; i++) me.hear("x", me.alive(`n${i}`, 1, new Uint8Array(100)));
     me.take();
     me.hear("a", { kind: "want", nodes: Array.from({ length: 40 }, (_, i) => `n${i}`) });
@@ -153,7 +162,7 @@ describe("a probe", () => {
     expect(me.takeParts("alive")[0]).toMatchObject({ node: "me", incarnation: 1 });
   });
 
-  test("of a suspect tells it what it is accused of (buddy system)", async () => {
+  test("from a suspect is answered with the accusation (buddy system)", async () => {
     const me = await alone("a", "b");
     me.hear("b", { kind: "suspect", node: "a", incarnation: 1, by: "b" });
     me.take();

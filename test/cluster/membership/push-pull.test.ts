@@ -1,11 +1,12 @@
-// Beliefs from lists of others, over restarts, and after a long time.
+// Tests how a node's view of the members changes through other members' lists, across restarts, and
+// after a long time.
 
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { dead, knowing, started, suspect } from "./one-member.ts";
 
-describe("a list of another (MergeState)", () => {
-  test("only what is alive or left is taken at its word: the dead are suspects", async () => {
+describe("merging another member's list (memberlist's MergeState)", () => {
+  test("applies alive and left entries directly, but treats dead entries as suspect", async () => {
     const me = await knowing("a", "b", "c", "d", "e");
     me.hear("x", suspect("a", 11, "x"));
     me.events.length = 0;
@@ -30,24 +31,24 @@ describe("a list of another (MergeState)", () => {
     expect(me.changes.map(([node]) => node)).toEqual(["e", "new", "unknown-suspect"]);
   });
 
-  test("what both hold dead stays so, of the higher incarnation", async () => {
+  test("keeps a member dead if both lists agree, with the higher incarnation", async () => {
     const me = await knowing("a");
     me.hear("x", dead("a", 11, "b"));
     me.hear("x", me.state("a", "dead", 14));
     expect(me.held("a")).toBe("dead 14");
   });
 
-  test("my own death in it is refuted", async () => {
+  test("refutes an entry that declares this node dead", async () => {
     const me = await knowing("a");
     const own = me.view("me")!.incarnation;
     me.hear("a", me.state("me", "dead", own + 3));
     expect(me.held("me")).toBe(`alive ${own + 4}`);
   });
 
-  test("what a newcomer learns it does not tell on", async () => {
+  test("does not gossip the members that it learned from its welcome", async () => {
     const me = await started({ seeds: ["x"] });
     const head = { kind: "exchange", list: "welcome" } as const;
-    // Before it is let in it hears nothing.
+    // The node ignores messages until it has been admitted.
     me.hear("x", me.alive("z", 1));
     me.hear("x", head, me.state("z", "alive", 1));
     const welcome = { kind: "welcome", wallMs: 0, members: 3 } as const;
@@ -60,8 +61,8 @@ describe("a list of another (MergeState)", () => {
   });
 });
 
-describe("over restarts", () => {
-  test("the incarnation goes on above where it was", async () => {
+describe("after a restart", () => {
+  test("the incarnation continues above its previous value", async () => {
     const disk = new MemoryDisk();
     const first = await started({ disk });
     first.hear("a", first.alive("a", 1));
@@ -74,7 +75,7 @@ describe("over restarts", () => {
     expect(second.view("me")!.boot).not.toBe(first.bootOf("me"));
   });
 
-  test("with a new disk it goes above what others remember", async () => {
+  test("a node with a new disk moves above the incarnation that others remember", async () => {
     const me = await started();
     const boot = me.view("me")!.boot;
     me.hear("a", { ...me.alive("me", 900), boot: boot - 1 } as never);
@@ -83,7 +84,7 @@ describe("over restarts", () => {
     expect(me.held("me")).toBe("alive 2001");
   });
 
-  test("what I said is never taken for another's", async () => {
+  test("a node does not mistake its own alive messages for those of another process", async () => {
     const me = await knowing("a");
     const { incarnation, boot } = me.view("me")!;
     me.hear("a", { ...me.alive("me", incarnation), boot } as never);
@@ -92,7 +93,7 @@ describe("over restarts", () => {
   });
 });
 
-test("the dead are forgotten in the end", async () => {
+test("dead members are removed after reapMs", async () => {
   const me = await started({ profile: { reapMs: 60_000 } });
   for (const node of ["a", "b"]) me.hear("x", me.alive(node, 1));
   me.hear("x", dead("a", 1, "b"), dead("b", 1, "b"));

@@ -1,4 +1,4 @@
-// The tables of memberlist's util_test.go and suspicion_test.go.
+// The test vectors come from memberlist's util_test.go and suspicion_test.go.
 
 import { describe, expect, test } from "vitest";
 import { Awareness } from "../../../cluster/membership/local-health.ts";
@@ -10,7 +10,7 @@ import {
   resolveMembershipSettings,
 } from "../../../cluster/membership/settings.ts";
 
-describe("the formulas", () => {
+describe("the timing formulas match memberlist", () => {
   test.each([
     [5, 1000],
     [10, 1000],
@@ -18,11 +18,11 @@ describe("the formulas", () => {
     [100, 2000],
     [500, 2698],
     [1000, 3000],
-  ])("suspicionTimeout among %i", (members, thirdMs) => {
+  ])("the suspicion timeout for %i members", (members, thirdMs) => {
     expect(computeSuspicionTimeoutMs(3, members, 1000) / 3).toBeCloseTo(thirdMs, 6);
   });
 
-  test("suspicionTimeout of nobody", () => {
+  test("the suspicion timeout for an empty cluster", () => {
     expect(computeSuspicionTimeoutMs(3, 0, 1000)).toBe(3000);
   });
 
@@ -30,11 +30,11 @@ describe("the formulas", () => {
     [0, 0],
     [1, 3],
     [99, 6],
-  ])("computeRetransmitLimit among %i is %i", (members, limit) => {
+  ])("the retransmit limit for %i members is %i", (members, limit) => {
     expect(computeRetransmitLimit(3, members)).toBe(limit);
   });
 
-  test("pushPullScale", () => {
+  test("the push-pull interval grows by one step each time the cluster doubles", () => {
     for (let n = 0; n <= 32; n++) expect(computePushPullInterval(1000, n)).toBe(1000);
     for (let n = 33; n <= 64; n++) expect(computePushPullInterval(1000, n)).toBe(2000);
     for (let n = 65; n <= 128; n++) expect(computePushPullInterval(1000, n)).toBe(3000);
@@ -47,19 +47,23 @@ describe("the formulas", () => {
     [3, 3, 4, -2000],
     [4, 3, 5, -3000],
     [5, 3, 10, -8000],
-  ])("remainingSuspicionTime with %i of %i after %i s", (confirmations, needed, afterS, leftMs) => {
-    const span = { needed, minMs: 2000, maxMs: 30_000 };
-    const left = computeRemainingSuspicionMs(confirmations, afterS * 1000, span);
-    expect(Math.abs(left - leftMs)).toBeLessThan(10);
-  });
+  ])(
+    "the remaining suspicion time with %i of %i confirmations after %i s",
+    (confirmations, needed, afterS, leftMs) => {
+      const span = { needed, minMs: 2000, maxMs: 30_000 };
+      const left = computeRemainingSuspicionMs(confirmations, afterS * 1000, span);
+      expect(Math.abs(left - leftMs)).toBeLessThan(10);
+    },
+  );
 
-  test("a suspicion that needs nobody has the least time", () => {
+  test("a suspicion that expects no confirmations has the minimum timeout", () => {
     expect(computeRemainingSuspicionMs(0, 500, { needed: 0, minMs: 2000, maxMs: 30_000 })).toBe(
       1500,
     );
   });
 
-  // Interval 100 ms, multiplier 5, at most twice the minimum, as in TestMemberList dogpile.
+  // An interval of 100 ms, a multiplier of 5, and a maximum of twice the minimum, as in
+  // memberlist's dogpile test, where confirmations shorten a suspicion.
   test.each([
     [2, 0, 500],
     [3, 0, 500],
@@ -70,17 +74,20 @@ describe("the formulas", () => {
     [6, 2, 604],
     [6, 3, 500],
     [6, 4, 500],
-  ])("dogpile among %i with %i confirmations", (members, confirmations, timeoutMs) => {
-    const minMs = computeSuspicionTimeoutMs(5, members, 100);
-    const needed = members - 2 < 3 ? 0 : 3;
-    const span = { needed, minMs, maxMs: 2 * minMs };
-    expect(
-      Math.abs(computeRemainingSuspicionMs(confirmations, 0, span) - timeoutMs),
-    ).toBeLessThanOrEqual(1);
-  });
+  ])(
+    "the suspicion timeout for %i members with %i confirmations",
+    (members, confirmations, timeoutMs) => {
+      const minMs = computeSuspicionTimeoutMs(5, members, 100);
+      const needed = members - 2 < 3 ? 0 : 3;
+      const span = { needed, minMs, maxMs: 2 * minMs };
+      expect(
+        Math.abs(computeRemainingSuspicionMs(confirmations, 0, span) - timeoutMs),
+      ).toBeLessThanOrEqual(1);
+    },
+  );
 });
 
-test("awareness goes from 0 to one less than its maximum", () => {
+test("the health score (awareness) stays between 0 and its maximum minus 1", () => {
   const awareness = new Awareness(8);
   const deltas = [0, -1, -10, 1, -1, 10, -1, -1, -1, -1, -1, -1, -1, -1];
   const scores = [0, 0, 0, 1, 0, 7, 6, 5, 4, 3, 2, 1, 0, 0];
@@ -93,7 +100,7 @@ test("awareness goes from 0 to one less than its maximum", () => {
 });
 
 describe("settings", () => {
-  test("are those of memberlist", () => {
+  test("of the three profiles match memberlist's", () => {
     const shown = (["lan", "wan", "local"] as const).map((name) => {
       const it = resolveMembershipSettings(name);
       return [
@@ -110,13 +117,13 @@ describe("settings", () => {
   });
 
   test.each([
-    [{ probeIntervalMs: 0 }, /probeIntervalMs is 0/],
-    [{ gossipNodes: Number.NaN }, /gossipNodes is NaN/],
-    [{ probeTimeoutMs: 1000 }, /below probeIntervalMs/],
-    [{ probeTimeoutMs: 900 }, /stallShare is 0.25: with these times it must be below 0.0?999/],
+    [{ probeIntervalMs: 0 }, /probeIntervalMs must be greater than 0, got 0/],
+    [{ gossipNodes: Number.NaN }, /gossipNodes must be greater than 0, got NaN/],
+    [{ probeTimeoutMs: 1000 }, /less than probeIntervalMs/],
+    [{ probeTimeoutMs: 900 }, /stallShare must be less than 0.0?999.*, got 0.25/],
     [{ datagramBytes: 100 }, /at least 512/],
     [{ phiModel: "gamma" as "normal" }, /"exponential" or "normal"/],
-  ])("%j is refused", (profile, message) => {
+  ])("reject %j", (profile, message) => {
     expect(() => resolveMembershipSettings(profile)).toThrow(message);
     expect(() => resolveMembershipSettings(profile)).toThrow(
       expect.objectContaining({ code: "CLUSTER_SETTINGS" }),

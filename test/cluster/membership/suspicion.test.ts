@@ -3,7 +3,10 @@ import { StallWatch } from "../../../cluster/membership/local-health.ts";
 import { Suspicion } from "../../../cluster/membership/member.ts";
 import { createTime } from "./virtual-time.ts";
 
-/** Confirmations by name, one each 100 ms; when it timed out. */
+/**
+ * Delivers a confirmation from each named node, 100 ms apart, and returns the time at which the
+ * suspicion timed out.
+ */
 async function timedOutAt(confirmations: readonly string[], needed = 3): Promise<number> {
   const time = createTime();
   let atMs = Number.NaN;
@@ -23,7 +26,8 @@ async function timedOutAt(confirmations: readonly string[], needed = 3): Promise
 }
 
 describe("a suspicion", () => {
-  // TestSuspicion_Timer: k = 3, from 0.5 to 2 seconds.
+  // The cases of memberlist's TestSuspicion_Timer: 3 expected confirmations, and a timeout between
+  // 0.5 and 2 seconds.
   test.each([
     [[], 2000],
     [["me", "foo"], 1250],
@@ -31,15 +35,15 @@ describe("a suspicion", () => {
     [["me", "foo", "bar"], 810],
     [["me", "foo", "bar", "baz"], 500],
     [["me", "foo", "bar", "baz", "zoo"], 500],
-  ])("confirmed by %j ends after %i ms", async (confirmations, endMs) => {
+  ])("confirmed by %j times out after %i ms", async (confirmations, endMs) => {
     expect(Math.abs((await timedOutAt(confirmations)) - endMs)).toBeLessThan(3);
   });
 
-  test("that needs nobody ends after the minimum", async () => {
+  test("that expects no confirmations times out after the minimum", async () => {
     expect(await timedOutAt([], 0)).toBe(500);
   });
 
-  test("says which confirmations are new, up to those that it needs", async () => {
+  test("reports which confirmations are new, up to the expected number", async () => {
     const { clock, timers, pass } = createTime();
     let ended = 0;
     const suspicion = new Suspicion({
@@ -59,7 +63,7 @@ describe("a suspicion", () => {
     expect(ended).toBe(1);
   });
 
-  test("extended has that time, whoever confirms", async () => {
+  test("that was extended keeps the extension despite further confirmations", async () => {
     const { clock, timers, pass } = createTime();
     let ended = 0;
     const span = { minMs: 500, maxMs: 2000, needed: 2 };
@@ -74,7 +78,7 @@ describe("a suspicion", () => {
     expect(ended).toBe(1);
   });
 
-  test("confirmed when its time is over ends at once, and never after cancel", async () => {
+  test("times out at once on a late confirmation, and never after it is cancelled", async () => {
     const { clock, timers, pass } = createTime();
     let ended = 0;
     const parts = { clock, timers, by: "me", onTimeout: () => ended++ };
@@ -91,11 +95,11 @@ describe("a suspicion", () => {
   });
 });
 
-test("a stall is noted once, before what is late", async () => {
+test("a stall is reported once, before the delayed timers fire", async () => {
   const time = createTime();
   const stalls: number[] = [];
   let heldUntilMs = 0;
-  // The event loop is busy until then: what was due comes late.
+  // The event loop is blocked until `stalledUntilMs`, so timers that are due earlier fire late.
   const timers = {
     after: (delayMs: number, callback: () => void) =>
       time.timers.after(Math.max(delayMs, heldUntilMs - time.clock.nowMs()), callback),
@@ -112,7 +116,7 @@ test("a stall is noted once, before what is late", async () => {
   expect(seen).toHaveLength(4);
   expect(stalls.length).toBe(1);
   expect(watch.lastStallMs).toBe(1000);
-  // A later one is another.
+  // A later stall is reported separately.
   heldUntilMs = 5000;
   watch.after(1000, () => {});
   await time.pass(5000);

@@ -1,4 +1,4 @@
-// A clock and timers of the simulation, for tests of single parts.
+// A simulated clock and timers, for tests of individual components.
 
 import type { NodeClock, NodeTimers } from "../../../cluster/runtime.ts";
 import { Scheduler } from "../../../cluster/simulation/world/scheduler.ts";
@@ -8,7 +8,7 @@ export interface VirtualTime {
   readonly clock: NodeClock;
   readonly timers: NodeTimers;
   readonly scheduler: Scheduler;
-  /** Lets so much time pass. */
+  /** Advances the clock by the given time, and fires the timers that become due. */
   pass(ms: number): Promise<void>;
 }
 

@@ -27,7 +27,7 @@ interface DoorOptions {
   readonly seeds?: readonly string[];
 }
 
-/** Nodes that have a door and nothing else; what is sent arrives after a millisecond. */
+/** A network of nodes that run only the admission protocol. Messages arrive after 1 ms. */
 class Street {
   readonly time: VirtualTime = createTime();
   readonly doors = new Map<string, Door>();
@@ -60,7 +60,7 @@ class Door {
         timers.after(1, () => street.doors.get(to)?.admission.receive(node, payload));
       },
       onMessage: (from, message) => {
-        this.taken.push(`${message.kind} of ${from}`);
+        this.taken.push(`${message.kind} from ${from}`);
         if (message.kind === "welcome") this.current ??= decodeOwnership(message.text);
       },
       onRefused: (event) => this.refused.push(event),
@@ -68,12 +68,15 @@ class Door {
     });
   }
 
-  /** What came of it: "in", or the code and the message of the refusal. */
+  /**
+   * Requests admission. The returned `status` changes from "waiting" to either "admitted" or the
+   * code and message of the error.
+   */
   enter(nodes: readonly string[] = []): { end: string } {
-    const result = { end: "waits" };
+    const result = { end: "waiting" };
     this.admission.requestAdmission(nodes).then(
       () => {
-        result.end = "in";
+        result.end = "admitted";
       },
       (error: ClusterError) => {
         result.end = `${error.code}: ${error.message}`;
@@ -84,56 +87,56 @@ class Door {
 }
 
 describe("a new node", () => {
-  test("asks its seeds until one lets it in and tells it the ring", async () => {
+  test("retries its seeds until one admits it and sends it the ring", async () => {
     const street = new Street();
     const door = street.open("n3", { seeds: ["n3", "n1"] });
     const entry = door.enter();
     await street.time.pass(5000);
-    expect(entry.end).toBe("waits");
+    expect(entry.end).toBe("waiting");
     street.open("n1", { ring: RING });
     await street.time.pass(300);
-    expect(entry.end).toBe("in");
+    expect(entry.end).toBe("admitted");
     expect(door.current).toEqual(found(RING));
     expect(door.refused).toEqual([]);
   });
 
-  test("gives up when no seed answers, and at once without one", async () => {
+  test("fails after a timeout if no seed responds, and at once if it has no seeds", async () => {
     const street = new Street();
     const entry = street.open("n3", { seeds: ["n1"] }).enter();
     await street.time.pass(31_000);
-    expect(entry.end).toContain("CLUSTER_TIMEOUT: none of the seeds n1 answers: start one");
+    expect(entry.end).toContain("CLUSTER_TIMEOUT: no response from the seeds n1; start one");
     const nowhere = street.open("n4", { seeds: ["n4"] }).enter();
     await street.time.pass(1);
-    expect(nowhere.end).toContain("CLUSTER_SETTINGS: a new node needs a ring");
+    expect(nowhere.end).toContain("CLUSTER_SETTINGS: a new node requires an initial ring");
   });
 
-  test("with a ring begins alone when nobody answers, and may be refused later", async () => {
+  test("with a ring starts alone if no node responds, and may be refused later", async () => {
     const street = new Street();
     const door = street.open("n2", { ring: ringOf(NODES, ["n2", "n1"]) });
     const entry = door.enter(["n1", "n2"]);
     await street.time.pass(1300);
-    expect(entry.end).toBe("in");
+    expect(entry.end).toBe("admitted");
     street.open("n1", { ring: RING });
     await street.time.pass(300);
     expect(door.barred).toHaveLength(1);
-    expect(door.barred[0]!.message).toContain("refused by n1: it is of another cluster");
+    expect(door.barred[0]!.message).toContain("refused by n1: it belongs to another cluster");
   });
 
-  test("that one refuses and another welcomes is in", async () => {
+  test("is admitted if one seed refuses it but another welcomes it", async () => {
     const street = new Street();
     street.open("n1", { ring: RING, cluster: "there" });
     const door = street.open("n3", { seeds: ["n1", "n2"] });
     const entry = door.enter();
     await street.time.pass(600);
-    expect([entry.end, door.refused.length]).toEqual(["waits", 1]);
+    expect([entry.end, door.refused.length]).toEqual(["waiting", 1]);
     street.open("n2", { ring: RING });
     await street.time.pass(300);
-    expect(entry.end).toBe("in");
+    expect(entry.end).toBe("admitted");
     await street.time.pass(5000);
     expect(door.barred).toEqual([]);
   });
 
-  test("that is stopped stops asking", async () => {
+  test("fails its pending admission when it is stopped", async () => {
     const street = new Street();
     const door = street.open("n3", { seeds: ["n1"] });
     const entry = door.enter();
@@ -143,25 +146,29 @@ describe("a new node", () => {
   });
 });
 
-describe("is refused, and both sides are told why", () => {
+describe("a node is refused, and both sides report the reason", () => {
   const wide = ringOf(NODES, ["n1", "n2", "n1", "n2"]);
   const other = ringOf(NODES, ["n2", "n1"]);
   test.each<[string, DoorOptions, string]>([
-    ["cluster", { cluster: "there" }, "it is of cluster there, not of here: give both the same"],
+    ["cluster", { cluster: "there" }, "it belongs to cluster there, not here: use the same"],
     ["ring", { ring: wide }, "its ring has 4 fixed partitions, not 2 fixed partitions: start it"],
-    ["founding", { ring: other }, "it is of another cluster of this name, founded with"],
-    ["keyspaces", { keyspaces: [] }, "it has no keyspace data: give it the keyspaces"],
+    ["founding", { ring: other }, "it belongs to another cluster with the same name, created with"],
+    [
+      "keyspaces",
+      { keyspaces: [] },
+      "it has no keyspace data: configure it with the cluster's keyspaces",
+    ],
     [
       "keyspaces",
       { keyspaces: [data({ replicas: { a: 1, b: 0 } })] },
-      "its keyspace data has replicas a 1, not a 2: give it the keyspaces of the cluster",
+      "its keyspace data has replicas a 1, not a 2: configure it with the cluster's keyspaces",
     ],
     [
       "keyspaces",
       { keyspaces: [data({ quorum: "sloppy" })], ring: RING },
       "its keyspace data has quorum sloppy, not strict",
     ],
-  ])("by %s", async (reason, options, text) => {
+  ])("if it differs in its %s", async (reason, options, text) => {
     const street = new Street();
     const inside = street.open("n1", { ring: RING });
     const outside = street.open("n2", { seeds: ["n1"], ...options });
@@ -175,17 +182,17 @@ describe("is refused, and both sides are told why", () => {
     expect(inside.taken).toEqual([]);
   });
 
-  test("but not for a keyspace more than the others have yet", async () => {
+  test("but not for having an additional keyspace", async () => {
     const street = new Street();
     street.open("n1", { ring: RING });
     const more = createKeyspace({ name: "more", replicas: { a: 1 } });
     const entry = street.open("n2", { seeds: ["n1"], keyspaces: [data(), more] }).enter();
     await street.time.pass(10);
-    expect(entry.end).toBe("in");
+    expect(entry.end).toBe("admitted");
   });
 });
 
-test("I1: of a node of another founding nothing is taken, and a client has none", () => {
+test("messages from a cluster with another founding id are dropped, but not a client's", () => {
   const street = new Street();
   const inside = street.open("n1", { ring: RING });
   const ask = { kind: "ask", cluster: "here", epoch: 1 } as const;
@@ -193,10 +200,10 @@ test("I1: of a node of another founding nothing is taken, and a client has none"
   inside.admission.receive("x", encodeOwnershipMessage({ ...ask, founding: 7 }));
   expect(inside.refused.map(({ reason }) => reason)).toEqual(["founding"]);
   inside.admission.receive("client", encodeOwnershipMessage({ ...ask, founding: 0 }));
-  expect(inside.taken).toEqual(["ask of client"]);
+  expect(inside.taken).toEqual(["ask from client"]);
 });
 
-test("bytes that are no message are refused", () => {
+test("malformed messages are rejected", () => {
   const { admission } = new Street().open("n1", { ring: RING });
   const head = { cluster: "here", founding: 0 };
   const whole = encodeOwnershipMessage({ ...head, kind: "refused", reason: "ring", text: "why" });

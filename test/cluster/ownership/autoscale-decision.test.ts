@@ -21,15 +21,18 @@ const SETTINGS = createAutoscale({
 });
 const NOW_MS = 100_000;
 
-/** A node by its capacity, rack, and what it has to do; null: it is silent. */
+/** A node's capacity, rack and load. `requests` is null if the node has sent no load report. */
 type Row = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
 
 interface Case {
   readonly nodes: readonly Row[];
   readonly replicas?: number;
-  /** Of the looks of the last 20 s, one a second; absent: as now. */
+  /**
+   * The required capacity recorded in each past sample, one per second. The default is the current
+   * requirement.
+   */
   readonly need?: number;
-  /** For how long the ring has been as it is. */
+  /** The time since the last ring change. The default is 20 s. */
   readonly sinceMs?: number;
 }
 
@@ -50,36 +53,61 @@ function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decisio
   return decideScaling({ ...state, needs }, loads, SETTINGS);
 }
 
-/** So many nodes in racks of their own, with the same to do. */
+/** Returns the given number of equally loaded nodes, each in its own rack. */
 const even = (count: number, requests: number, bytes = 0): Row[] =>
   Array.from({ length: count }, (_, i): Row => [1, `r${i}`, requests, bytes]);
 
-describe("how many", () => {
+describe("the autoscaler", () => {
   test.each<[string, Case, Decision["action"], number]>([
-    ["as aimed at", { nodes: even(4, 100) }, "none", 0],
-    ["above the aim, within the tolerance", { nodes: even(4, 110) }, "none", 0],
-    ["above the tolerance", { nodes: even(4, 111) }, "add", 1],
-    ["ceil(4 * 1.5)", { nodes: even(4, 150) }, "add", 2],
-    ["a flash crowd, at once", { nodes: even(3, 260) }, "add", 5],
-    ["no more than the most", { nodes: even(3, 900) }, "add", 5],
-    ["at the most", { nodes: even(8, 900) }, "none", 0],
-    ["also right after a change", { nodes: even(4, 150), sinceMs: 0 }, "add", 2],
-    ["stored bytes alone", { nodes: even(4, 1, 1500) }, "add", 2],
-    ["whichever needs more", { nodes: even(4, 150, 1900) }, "add", 4],
-    ["fewer than the least", { nodes: even(1, 1) }, "add", 1],
-    ["fewer than the replicas", { nodes: even(2, 1), replicas: 3 }, "add", 1],
-    ["little to do", { nodes: even(4, 10) }, "remove", 1],
-    ["little to do, but not for long", { nodes: even(4, 10), sinceMs: 9000 }, "none", 0],
-    ["little to do, but more of late", { nodes: even(4, 10), need: 2.8 }, "none", 0],
-    ["little of late too", { nodes: even(4, 10), need: 2.6 }, "remove", 1],
-    ["one less would do, just about", { nodes: even(4, 70) }, "none", 0],
-    ["one less does, with room", { nodes: even(4, 67) }, "remove", 1],
-    ["little to do, but much stored", { nodes: even(4, 10, 800) }, "none", 0],
-    ["at the least", { nodes: even(2, 1) }, "none", 0],
-    ["as many as replicas", { nodes: even(3, 1), replicas: 3 }, "none", 0],
-    ["somebody is silent", { nodes: [...even(4, 200), [1, "r", null]] }, "none", 0],
+    ["does nothing at the target load", { nodes: even(4, 100) }, "none", 0],
+    ["does nothing above the target but within the tolerance", { nodes: even(4, 110) }, "none", 0],
+    ["adds a node above the tolerance", { nodes: even(4, 111) }, "add", 1],
+    ["grows from 4 to 6 nodes at 1.5 times the target", { nodes: even(4, 150) }, "add", 2],
+    ["adds all required nodes at once after a load spike", { nodes: even(3, 260) }, "add", 5],
+    ["adds nodes only up to the maximum", { nodes: even(3, 900) }, "add", 5],
+    ["does nothing at the maximum", { nodes: even(8, 900) }, "none", 0],
+    ["adds nodes even right after a ring change", { nodes: even(4, 150), sinceMs: 0 }, "add", 2],
+    ["adds nodes for stored bytes alone", { nodes: even(4, 1, 1500) }, "add", 2],
+    ["follows the metric that requires more nodes", { nodes: even(4, 150, 1900) }, "add", 4],
+    ["adds a node if there are fewer than the minimum", { nodes: even(1, 1) }, "add", 1],
+    ["adds a node if there are fewer than replicas", { nodes: even(2, 1), replicas: 3 }, "add", 1],
+    ["removes a node under low load", { nodes: even(4, 10) }, "remove", 1],
     [
-      "capacity counts",
+      "keeps its nodes until the cool-down period has passed",
+      { nodes: even(4, 10), sinceMs: 9000 },
+      "none",
+      0,
+    ],
+    [
+      "keeps its nodes if the load was recently higher",
+      { nodes: even(4, 10), need: 2.8 },
+      "none",
+      0,
+    ],
+    [
+      "removes a node if the recent load was low too",
+      { nodes: even(4, 10), need: 2.6 },
+      "remove",
+      1,
+    ],
+    ["keeps a node if the rest would have no headroom", { nodes: even(4, 70) }, "none", 0],
+    ["removes a node if the rest would have headroom", { nodes: even(4, 67) }, "remove", 1],
+    [
+      "keeps its nodes if requests are few but much data is stored",
+      { nodes: even(4, 10, 800) },
+      "none",
+      0,
+    ],
+    ["removes no node at the minimum", { nodes: even(2, 1) }, "none", 0],
+    ["keeps at least as many nodes as replicas", { nodes: even(3, 1), replicas: 3 }, "none", 0],
+    [
+      "does nothing while a node sends no load report",
+      { nodes: [...even(4, 200), [1, "r", null]] },
+      "none",
+      0,
+    ],
+    [
+      "weights each node's target load by its capacity",
       {
         nodes: [
           [4, "a", 400],
@@ -90,7 +118,7 @@ describe("how many", () => {
       0,
     ],
     [
-      "and so do nodes of the mean",
+      "assumes that new nodes have the mean capacity",
       {
         nodes: [
           [4, "a", 600],
@@ -107,15 +135,15 @@ describe("how many", () => {
     expect(decision.reason).not.toBe("");
   });
 
-  test("who is silent counts as if it had what is aimed at", () => {
+  test("counts a node without a load report as loaded at the target", () => {
     expect(decided({ nodes: [...even(3, 20), [2, "r", null]] }).need).toBeCloseTo(2.6);
   });
 });
 
-describe("who goes", () => {
+describe("when scaling down, the autoscaler", () => {
   test.each<[string, Case, string]>([
     [
-      "whoever stores least",
+      "removes the node that stores the least data",
       {
         nodes: [
           [1, "a", 1, 9],
@@ -127,7 +155,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "never who decides",
+      "never removes the deciding node",
       {
         nodes: [
           [1, "a", 1, 1],
@@ -138,7 +166,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "one of the fullest rack",
+      "removes a node from the rack with the most capacity",
       {
         nodes: [
           [1, "a", 1],
@@ -150,7 +178,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "not the last of a rack that copies need",
+      "never removes the last node of a rack that replicas need",
       {
         nodes: [
           [2, "a", 1],
@@ -162,7 +190,7 @@ describe("who goes", () => {
       "n3",
     ],
     [
-      "one that can be done without",
+      "removes only a node whose capacity is not needed",
       {
         nodes: [
           [1, "a", 60],
@@ -172,12 +200,12 @@ describe("who goes", () => {
       },
       "n3",
     ],
-    ["else the last by name", { nodes: even(5, 1) }, "n5"],
+    ["breaks ties by removing the last node by name", { nodes: even(5, 1) }, "n5"],
   ])("%s", (_what, given, node) => {
     expect(decided(given).which).toEqual([node]);
   });
 
-  test("nobody when every rack is needed", () => {
+  test("removes a node as long as enough racks remain for the replicas", () => {
     const { action, reason } = decided({
       nodes: [
         [1, "a", 1],
@@ -203,7 +231,7 @@ describe("who goes", () => {
   });
 });
 
-test("new nodes go where the least capacity is", () => {
+test("new nodes go to the rack with the least capacity", () => {
   const node = (id: string, rack: string, capacity = 1): RingNode => ({
     id,
     rack,

@@ -1,4 +1,4 @@
-// Real nodes that add and remove each other, in virtual time, step by step.
+// Tests real nodes that add and remove other nodes, in virtual time.
 
 import { expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
@@ -26,16 +26,19 @@ interface Stage {
   readonly cluster: SmallCluster;
   readonly events: AutoscaleEvent[];
   readonly stopped: NodeId[];
-  /** Of the ring, as its first node knows it. */
+  /** Returns the members of the ring, according to node n1. */
   members(): readonly NodeId[];
-  /** Writes for so long, one after the other. */
+  /** Sends sequential writes for `forMs`, with a pause of `pauseMs` after each. */
   work(forMs: number, pauseMs: number): Promise<void>;
 }
 
 const isOurs = (event: NodeEvent): event is AutoscaleEvent =>
   event.kind === "scaling" || event.kind === "machine" || event.kind === "scaling-failed";
 
-/** Three nodes, and three machines more. */
+/**
+ * Runs the script on a cluster of three nodes, with three spare machines that the provider can
+ * start.
+ */
 function onStage(
   settings: Partial<AutoscaleSettings>,
   provider: Partial<Provider>,
@@ -65,7 +68,7 @@ function onStage(
     if (isOurs(event)) events.push(event);
   };
   const antiEntropy = { intervalMs: 2000, confirmMs: 100 };
-  // With two replicas, and racks of their own, rings of few nodes are planned quickly.
+  // With two replicas and one rack per node, small rings are planned quickly.
   const keyspace = { replicas: { dc1: 2 } };
   const shape = { nodes: { dc1: 6 }, members: 3, standBy, keyspace };
   const options = { ...shape, antiEntropy, autoscale, onEvent };
@@ -86,7 +89,7 @@ function onStage(
   });
 }
 
-test("nodes join under load, and when it is over they leave and are stopped", async () => {
+test("nodes are added under load, and removed and stopped when the load drops", async () => {
   await onStage({}, {}, async ({ events, stopped, members, work }) => {
     await work(9000, 40);
     expect(members().length).toBeGreaterThan(3);
@@ -104,11 +107,13 @@ test("nodes join under load, and when it is over they leave and are stopped", as
     }
     const added = events.find((it) => it.kind === "scaling" && it.action === "add");
     expect(added).toMatchObject({ dc: "dc1", nodes: 3, epoch: 1, isDryRun: false });
-    expect(added).toMatchObject({ reason: expect.stringMatching(/^requests need \d nodes of 3$/) });
+    expect(added).toMatchObject({
+      reason: expect.stringMatching(/^requests require \d nodes \(currently 3\)$/),
+    });
   });
 });
 
-test("a dry run says what it would do, and does nothing", async () => {
+test("a dry run reports its decisions, but does not act on them", async () => {
   await onStage({ isDryRun: true }, {}, async ({ events, members, work }) => {
     await work(5000, 40);
     expect(members()).toEqual(["n1", "n2", "n3"]);
@@ -118,7 +123,7 @@ test("a dry run says what it would do, and does nothing", async () => {
   });
 });
 
-test("a provider that fails is told of, and asked again", async () => {
+test("a provider failure is reported, and the request is retried", async () => {
   let asked = 0;
   const start = async (): Promise<never> => {
     asked++;
@@ -128,12 +133,12 @@ test("a provider that fails is told of, and asked again", async () => {
     await work(5000, 40);
     expect(members()).toEqual(["n1", "n2", "n3"]);
     expect(asked).toBeGreaterThan(2);
-    const message = "the provider of machines failed: Error: no quota";
+    const message = "the machine provider failed: Error: no quota";
     expect(events).toContainEqual(expect.objectContaining({ kind: "scaling-failed", message }));
   });
 });
 
-test("who never comes is not waited for, nor who falls silent while it joins", async () => {
+test("skips a new node that never reports, or that stops responding while it joins", async () => {
   await onStage({}, {}, async ({ cluster, events, members, work }) => {
     cluster.silence("n4", true);
     const { ownership } = cluster.nodes.get("n1")!;
@@ -142,7 +147,8 @@ test("who never comes is not waited for, nor who falls silent while it joins", a
     cluster.silence("n5", true);
     await work(9000, 40);
     expect(members()).toEqual(["n1", "n2", "n3", "n6"]);
-    // Two changes: one was given up, the other came to its end.
+    // There were two changes: the first was abandoned (2 epochs), and the second completed (3
+    // epochs).
     expect(cluster.nodes.get("n1")!.ownership.epoch).toBe(ownership.epoch + 2 + 3);
   });
 });

@@ -30,10 +30,10 @@ function planned(request: ChangeRequest, ring = RING, keyspaces = [DATA]) {
   return planChange({ ring, voters }, keyspaces, request, new Random(2));
 }
 
-describe("a change that is asked for", () => {
+describe("a requested ring change", () => {
   const idsOf = ({ nodes }: ChangePreview): string => nodes.map(({ id }) => id).join(" ");
 
-  test("comes to the nodes that there will be, and says what moves", () => {
+  test("has a preview with the resulting nodes and the fraction of data that moves", () => {
     const { preview, change } = planned({ join: [NEW] });
     expect(idsOf(preview)).toBe("a1 a2 a3 a4 a5 a6");
     expect(preview.idealShare).toBeCloseTo(1 / 6);
@@ -44,7 +44,7 @@ describe("a change that is asked for", () => {
     expect(change.ring.epoch).toBe(RING.epoch + 1);
   });
 
-  test("may leave, replace and weigh at once; who replaces is as who was there", () => {
+  test("can remove, replace and reweight at once; a replacement inherits the settings", () => {
     const by = { id: "b" };
     const { preview, change } = planned({
       leave: ["a1"],
@@ -69,28 +69,34 @@ describe("a change that is asked for", () => {
   });
 
   test.each<[ChangeRequest, string]>([
-    [{ leave: ["x"] }, "x is no node of the ring: there are a1, a2, a3, a4, a5"],
-    [{ weights: { x: 1 } }, "x is no node"],
-    [{ gone: ["x"] }, "x is no node"],
-    [{ replace: [{ old: "x", by: { id: "y" } }] }, "x is no node"],
-    [{ join: [FIVE[0]!] }, "a1 is on the ring already"],
-    [{ leave: ["a1"], join: [FIVE[0]!] }, "a1 is on the ring already"],
-    [{ replace: [{ old: "a1", by: { id: "a2" } }] }, "a2 is on the ring already"],
-    [{ leave: ["a1"], weights: { a1: 2 } }, "a1 is named twice"],
-    [{ join: [NEW, NEW] }, "two nodes are called a6"],
-    [{ join: [{ ...NEW, id: "a 6" }] }, '"a 6" is no name for a node'],
-    [{ join: [{ ...NEW, capacity: 0 }] }, "node a6 has capacity 0: give a finite number above 0"],
-    [{ weights: { a1: Number.NaN } }, "node a1 has capacity NaN"],
+    [{ leave: ["x"] }, "x is not in the ring; its nodes are a1, a2, a3, a4, a5"],
+    [{ weights: { x: 1 } }, "x is not in the ring"],
+    [{ gone: ["x"] }, "x is not in the ring"],
+    [{ replace: [{ old: "x", by: { id: "y" } }] }, "x is not in the ring"],
+    [{ join: [FIVE[0]!] }, "a1 is already in the ring"],
+    [{ leave: ["a1"], join: [FIVE[0]!] }, "a1 is already in the ring"],
+    [{ replace: [{ old: "a1", by: { id: "a2" } }] }, "a2 is already in the ring"],
+    [{ leave: ["a1"], weights: { a1: 2 } }, "a1 appears more than once"],
+    [{ join: [NEW, NEW] }, "duplicate node id a6"],
+    [{ join: [{ ...NEW, id: "a 6" }] }, 'invalid node name "a 6"'],
+    [
+      { join: [{ ...NEW, capacity: 0 }] },
+      "the capacity of node a6 must be a finite number above 0, got 0",
+    ],
+    [
+      { weights: { a1: Number.NaN } },
+      "the capacity of node a1 must be a finite number above 0, got NaN",
+    ],
     [{ join: [{ ...NEW, dc: "b" }] }, "a6 is in data centre b, where no keyspace has replicas"],
-    [{ leave: FIVE.map(({ id }) => id) }, "no node would be left"],
-    [{}, "nothing would change"],
-  ])("%j is refused by name", (request, message) => {
+    [{ leave: FIVE.map(({ id }) => id) }, "cannot remove all nodes"],
+    [{}, "would not change the ring"],
+  ])("%j is rejected with a specific message", (request, message) => {
     const refusal = { code: "CLUSTER_CHANGE", message: expect.stringContaining(message) };
     expect(() => planned(request)).toThrow(expect.objectContaining(refusal));
   });
 });
 
-describe("copies that would be lost", () => {
+describe("a ring change that would lose replicas", () => {
   const messageOf = (act: () => unknown): string => {
     try {
       act();
@@ -100,33 +106,38 @@ describe("copies that would be lost", () => {
     }
   };
 
-  test("fewer nodes than replicas need force", () => {
+  test("requires force if fewer nodes than replicas would remain", () => {
     expect(planned({ leave: ["a1", "a2"] }).preview.losses).toEqual([]);
     const request = { leave: ["a1", "a2", "a3"] };
-    const loss = "keyspace data wants 3 copies of all keys in a, and keeps 2";
-    expect(messageOf(() => planned(request))).toBe(`${loss}: if that must be, ask with force`);
+    const loss = "keyspace data requires 3 replicas in a, but only 2 would remain";
+    expect(messageOf(() => planned(request))).toBe(`${loss}; to accept this, retry with \`force\``);
     expect(planned({ ...request, force: true }).preview.losses).toEqual([loss]);
   });
 
-  test("a ring that had too few nodes may grow, and change as long as it keeps them", () => {
+  test("is allowed on a ring with too few nodes, unless it shrinks the ring further", () => {
     const small = ringOf(nodesOf(2), { a: 3 });
     expect(planned({ join: [NEW] }, small).preview.losses).toEqual([]);
     expect(planned({ replace: [{ old: "a1", by: NEW }] }, small).preview.losses).toEqual([]);
-    expect(messageOf(() => planned({ leave: ["a1"] }, small))).toContain("keeps 1");
+    expect(messageOf(() => planned({ leave: ["a1"] }, small))).toContain("only 1 would remain");
   });
 
-  test("one node that is gone leaves a quorum of each partition, two do not", () => {
+  test("is safe with one node gone, but risks acknowledged writes with two", () => {
     expect(planned({ gone: ["a1"] }).preview.losses).toEqual([]);
     const message = messageOf(() => planned({ gone: ["a1", "a3"] }));
     expect(message).toMatch(
-      /^with a1, a3 go acknowledged writes in \d+ of 32 partitions of keyspace data: .* force$/,
+      new RegExp(
+        String.raw`^removing a1, a3 may lose acknowledged writes in \d+ of 32 partitions ` +
+          "of keyspace data; .* `force`$",
+      ),
     );
     const { preview, change } = planned({ gone: ["a1", "a2", "a3"], join: [NEW], force: true });
-    expect(preview.losses[0]).toMatch(/^with a1, a2, a3 go all copies of \d+ and acknowledged /);
+    expect(preview.losses[0]).toMatch(
+      /^removing a1, a2, a3 loses all replicas of \d+ and may lose acknowledged /,
+    );
     expect(change.gone).toEqual(["a1", "a2", "a3"]);
   });
 
-  test("a quorum of one data centre counts where it is more than one node", () => {
+  test("counts the loss of a local quorum only if that has more than one node", () => {
     const two = [...nodesOf(4), ...nodesOf(4, "b")];
     const wide = createKeyspace({ name: "wide", replicas: { a: 3, b: 3 } });
     const ring = ringOf(two, wide.replicas);
@@ -139,18 +150,18 @@ describe("copies that would be lost", () => {
     expect(losses).toEqual([]);
   });
 
-  test("a lost data centre goes with force, and the last node of a keyspace never", () => {
+  test("can drop a data centre with force, but never a keyspace's last node", () => {
     const two = [...nodesOf(3), ...nodesOf(1, "b")];
     const wide = createKeyspace({ name: "wide", replicas: { a: 3, b: 1 } });
     const ring = ringOf(two, wide.replicas);
-    const sentence = "keyspace wide wants 1 copies of all keys in b, and keeps 0";
+    const sentence = "keyspace wide requires 1 replicas in b, but only 0 would remain";
     expect(messageOf(() => planned({ leave: ["b1"] }, ring, [wide]))).toContain(sentence);
     const { preview, change } = planned({ leave: ["b1"], force: true }, ring, [wide]);
     expect(preview.losses).toEqual([sentence]);
     expect(change.ring.nodes.map(({ dc }) => dc)).toEqual(["a", "a", "a"]);
     const far = createKeyspace({ name: "far", replicas: { b: 1 } });
     expect(messageOf(() => planned({ leave: ["b1"], force: true }, ring, [far]))).toBe(
-      "keyspace far would have no node for any copy: let another node join first",
+      "keyspace far would have no node left to hold a replica; add another node first",
     );
   });
 });

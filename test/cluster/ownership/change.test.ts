@@ -1,5 +1,5 @@
-// A change of the ring under requests, step by step: real nodes that are told of each step by hand,
-// one after the other, so that some are always a step behind.
+// Tests a ring change under load, step by step. The test notifies the real nodes of each step one
+// after another, so that some are always a step behind.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterClient } from "../../../cluster/client.ts";
@@ -19,7 +19,7 @@ import { bytes, inCluster, type SmallCluster, texts } from "../replication/small
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 2000, confirmMs: 100 };
 
-/** From three nodes to four, or back. */
+/** Begins a change to a ring of the first `members` nodes: from three nodes to four, or back. */
 function changeOf(cluster: SmallCluster, from: Ownership, members: number): Ownership {
   const rules = { replicas: cluster.keyspace.replicas };
   const nodes = cluster.ringNodes.slice(0, members);
@@ -28,7 +28,10 @@ function changeOf(cluster: SmallCluster, from: Ownership, members: number): Owne
   return beginChange(from, { ring: planned.ring, voters, gone: [] });
 }
 
-/** Asks until it is answered; the client is told of the newest when its epoch is refused. */
+/**
+ * Retries a request until it succeeds. Between attempts it calls `wait`, during which the client
+ * can learn the newest ring.
+ */
 async function retried<T>(ask: () => Promise<T>, learn: () => Promise<void>): Promise<T> {
   for (let tries = 0; ; tries++) {
     try {
@@ -41,7 +44,7 @@ async function retried<T>(ask: () => Promise<T>, learn: () => Promise<void>): Pr
   }
 }
 
-/** With these each replica that is read must have everything. */
+/** With these options, a read of any single replica must return the latest write. */
 const ONE = { consistency: { count: 1 }, mode: { fanOut: "r", repair: "off" } } as const;
 const ALL = { consistency: { count: 3 } };
 const RETRIED = new Set(["CLUSTER_EPOCH", "CLUSTER_QUORUM", "CLUSTER_TIMEOUT"]);
@@ -51,7 +54,7 @@ class Change {
   readonly client: ClusterClient;
   newest: Ownership;
   #writes = 0;
-  /** By key, the last value that was acknowledged. */
+  /** The last acknowledged value of each key. */
   readonly written = new Map<string, string>();
 
   constructor(cluster: SmallCluster, founding: Ownership) {
@@ -60,7 +63,7 @@ class Change {
     this.newest = founding;
   }
 
-  /** One node after the other is told, while reads and writes go on. */
+  /** Notifies the nodes of a step one after another, while reads and writes continue. */
   async step(ownership: Ownership): Promise<void> {
     this.newest = ownership;
     let told = 0;
@@ -91,11 +94,11 @@ class Change {
   async check(key: string): Promise<void> {
     const { values } = await this.#ask(() => this.client.get("data", bytes(key), ONE));
     const expected = this.written.get(key);
-    // A write that was asked for again may be there twice.
+    // A retried write may appear twice among the siblings.
     expect([...new Set(texts(values))]).toEqual(expected === undefined ? [] : [expected]);
   }
 
-  /** Which keys a node holds in their newest version. */
+  /** Counts the keys for which the node holds the latest value. */
   async heldBy(node: string): Promise<number> {
     let held = 0;
     for (const [key, value] of this.written) {
@@ -112,7 +115,7 @@ class Change {
 describe("a node that joins", () => {
   const options = { nodes: { dc1: 4 }, members: 3, antiEntropy, client: { attemptsMax: 4 } };
 
-  test("gets its keys while requests go on, and no read misses a write", async () => {
+  test("receives its keys while requests continue, and no read misses a write", async () => {
     await inCluster(options, async (cluster) => {
       const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
       const change = new Change(cluster, founding);
@@ -128,7 +131,7 @@ describe("a node that joins", () => {
     });
   });
 
-  test("is brought in by the nodes alone, and they all go by one ring at the end", async () => {
+  test("is added by the nodes themselves, which all end up with the same ring", async () => {
     await inCluster(options, async (cluster) => {
       const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
       const change = new Change(cluster, founding);
@@ -151,7 +154,7 @@ describe("a node that joins", () => {
     });
   });
 
-  test("waits for a replica that is down: it may hold what nobody else has", async () => {
+  test("waits for a replica that is down, which may hold the only copy of a write", async () => {
     await inCluster(options, async (cluster) => {
       const stepOf = (): string => cluster.nodes.get("n2")!.ownership.step;
       cluster.believe("n1", false);
@@ -166,7 +169,7 @@ describe("a node that joins", () => {
     });
   });
 
-  test("cannot come where keys cannot move", async () => {
+  test("is refused if anti-entropy, which moves the keys, is disabled", async () => {
     const begin = (cluster: SmallCluster): Promise<unknown> =>
       cluster.nodes.get("n1")!.beginChange((current) => changeOf(cluster, current, 4).change!);
     const refusal = { code: "CLUSTER_CHANGE", fate: "not-done" };
@@ -175,7 +178,7 @@ describe("a node that joins", () => {
     });
   });
 
-  test("gives a request of an older epoch an error that says so", async () => {
+  test("causes requests with an older epoch to fail with CLUSTER_EPOCH", async () => {
     await inCluster(options, async (cluster) => {
       const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
       const transfer = changeOf(cluster, founding, 4);
@@ -190,7 +193,7 @@ describe("a node that joins", () => {
   });
 });
 
-test("a coordinator that is behind says so, and is told by those whom it asked", async () => {
+test("a coordinator with a stale ring fails, and learns the ring from the replicas", async () => {
   const options = { nodes: { dc1: 4 }, members: 3 };
   await inCluster(options, async (cluster) => {
     const key = bytes("a");
@@ -216,7 +219,7 @@ test("a coordinator that is behind says so, and is told by those whom it asked",
   });
 });
 
-test("requests that are open when the epoch changes end at once, with their fate", async () => {
+test("pending requests fail at once when the epoch changes, and report their fate", async () => {
   const options = { nodes: { dc1: 4 }, members: 3 };
   await inCluster(options, async (cluster) => {
     const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
@@ -234,8 +237,7 @@ test("requests that are open when the epoch changes end at once, with their fate
     );
     await cluster.sleep(30);
     cluster.nodes.get("n1")!.learn(changeOf(cluster, founding, 4));
-    const told = await Promise.all(ends);
-    expect(told).toEqual([
+    expect(await Promise.all(ends)).toEqual([
       "CLUSTER_EPOCH unknown",
       "CLUSTER_EPOCH not-done",
       "CLUSTER_EPOCH not-done",

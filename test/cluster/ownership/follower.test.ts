@@ -66,7 +66,7 @@ class Bench {
 }
 
 describe("a follower", () => {
-  test("starts with the founding value, and with what it learned after that", () => {
+  test("starts with the initial ownership, or with a newer one that it has stored", () => {
     const bench = new Bench();
     bench.follower.start(founding);
     expect(bench.follower.learn(newer)).toBe(true);
@@ -78,7 +78,7 @@ describe("a follower", () => {
     expect(again.follower.current).toEqual(newer);
   });
 
-  test("without either asks whom it hears of", () => {
+  test("without any ownership keeps requesting it from a node that has one", () => {
     const bench = new Bench();
     expect(bench.follower.start(undefined)).toBe(false);
     bench.tick();
@@ -89,7 +89,7 @@ describe("a follower", () => {
     expect(bench.sent).toEqual([question, question]);
   });
 
-  test("asks who has a newer epoch, once, and tells who has an older one", () => {
+  test("fetches a newer epoch once per tick, and serves nodes with an older epoch", () => {
     const bench = new Bench();
     bench.follower.start(founding);
     bench.follower.heardOf("a1-0", 5);
@@ -101,7 +101,7 @@ describe("a follower", () => {
     expect(bench.sent[2]).toMatchObject({ to: "x", body: { kind: "tell" } });
   });
 
-  test("refuses the folder of another cluster, and sets a damaged file aside", () => {
+  test("rejects the folder of another cluster or node, and renames a damaged file", () => {
     const disk = new MemoryDisk();
     const bench = new Bench(disk);
     bench.follower.start(founding);
@@ -121,13 +121,17 @@ describe("a follower", () => {
     };
     expect(begin({ cluster: "other" })).toThrow("belongs to cluster test, not other");
     const another = foundingOwnership("test", ringOf(racksOf([1, 1]), ["a1-0"]), ["a1-0"]);
-    expect(begin({}, another)).toThrow("belongs to a cluster that was founded with another ring");
-    expect(begin({ node: "a1-0" })).toThrow("it is node a0-0's: start the node as before");
+    expect(begin({}, another)).toThrow(
+      "belongs to a cluster that was created with a different ring",
+    );
+    expect(begin({ node: "a1-0" })).toThrow(
+      "the folder belongs to node a0-0; start the node with its previous settings",
+    );
     expect(begin({ replicas: 1 })).toThrow("keyspace data has replicas a 1, not a 2");
     expect(begin({})()).toBe(true);
   });
 
-  test("takes no text that does not say who owns what", () => {
+  test("rejects an invalid ownership text, and keeps its current ownership", () => {
     const bench = new Bench();
     bench.follower.start(founding);
     expect(() => bench.follower.take("x", { kind: "tell", text: "{}" })).toThrow(ClusterError);

@@ -1,4 +1,4 @@
-// Keys of a linearizable keyspace move to other voters when the ring changes.
+// The keys of a linearizable keyspace move to their new voters when the ring changes.
 
 import { expect, test } from "vitest";
 import type { Ownership, RingChange } from "../../../cluster/ownership/ownership.ts";
@@ -30,7 +30,7 @@ async function ended(cluster: SmallCluster, node: string, epoch: number): Promis
   expect(known()).toBe(epoch);
 }
 
-test("keys of registers are all with their next voters when the former ones are gone", async () => {
+test("after a ring change, the new voters serve all keys without the former voters", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const client = cluster.client({ timeoutMs: 2000 });
     for (const key of KEYS) await client.put("data", bytes(key), bytes(`of ${key}`));
@@ -46,13 +46,13 @@ test("keys of registers are all with their next voters when the former ones are 
   });
 });
 
-test("a node that is gone for good is replaced, though it never answers", async () => {
+test("a permanently lost node can be replaced, although it never responds", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const client = cluster.client({ timeoutMs: 2000 });
     for (const key of KEYS) await client.put("data", bytes(key), bytes(`of ${key}`));
     cluster.silence("n3", true);
     cluster.believe("n3", false);
-    // Two of the coming voters were never known to the one that is gone.
+    // Two of the next voters never registered their disks with the lost node.
     await cluster.nodes.get("n1")!.beginChange(ringOf(cluster, ["n1", "n5", "n6"], ["n3"]));
     await ended(cluster, "n5", 4);
     cluster.silence("n1", true);
@@ -65,7 +65,7 @@ test("a node that is gone for good is replaced, though it never answers", async 
   });
 });
 
-test("a voter that lost its disk, and has all again, does without one that is gone", async () => {
+test("a voter that has recovered from a disk loss can help to replace a lost node", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const client = cluster.client({ timeoutMs: 2000 });
     for (const key of KEYS) await client.put("data", bytes(key), bytes(`of ${key}`));
@@ -83,11 +83,11 @@ test("a voter that lost its disk, and has all again, does without one that is go
   });
 });
 
-test("keys whose voters are mostly gone are let go, and the change ends", async () => {
+test("keys whose voters are all lost become empty, and a forced change completes", async () => {
   await inCluster({ ...OPTIONS, nodes: { dc1: 6 }, members: 6 }, async (cluster) => {
     const client = cluster.client({ timeoutMs: 2000 });
     for (const key of KEYS) await client.put("data", bytes(key), bytes(`of ${key}`));
-    // The ring itself is decided by n1, n2 and n3: two of them stay.
+    // n1, n2 and n3 vote on the ring itself, so two of them must survive.
     const ofKey = KEYS.map((key) => cluster.primariesOf(key));
     const gone = ofKey.find((nodes) => nodes.filter((it) => it < "n4").length === 1)!;
     for (const node of gone) cluster.kill(node);

@@ -13,7 +13,7 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const head = { cluster: "c", founding: 300 };
 
-/** With the bytes of each, which nodes of other versions count on. */
+/** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
 const MESSAGES: readonly (readonly [OwnershipMessage, string])[] = [
   [{ kind: "ask", ...head, epoch: 0 }, "010163ac0200"],
   [{ kind: "tell", ...head, text: "é x" }, "020163ac0204c3a92078"],
@@ -25,33 +25,33 @@ const MESSAGES: readonly (readonly [OwnershipMessage, string])[] = [
   [{ kind: "welcome", ...head, text: "w" }, "070163ac020177"],
 ];
 
-describe("messages about who owns what", () => {
-  test.each(MESSAGES)("%j has its bytes, and comes back", (message, hex) => {
+describe("ownership messages", () => {
+  test.each(MESSAGES)("%j has a fixed encoding, and decodes to itself", (message, hex) => {
     const bytes = encodeOwnershipMessage(message);
     expect(Buffer.from(bytes).toString("hex")).toBe(hex);
     expect(decodeOwnershipMessage(bytes)).toEqual(message);
   });
 
-  test("that are none are refused, and whatever is taken has one form", () => {
+  test("are rejected if malformed, and otherwise have exactly one encoding", () => {
     const messages = MESSAGES.map(([message]) => message);
     fuzzMessages(messages, encodeOwnershipMessage, decodeOwnershipMessage);
   });
 
   test.each([
-    ["080163ac0200", "a message about the ring of a kind that there is not: 8"],
-    ["050163ac0205026e6f", "a reason that does not exist"],
-    ["020163ac0201ff", "a text that is not UTF-8"],
-    ["010163ac020000", "it goes on behind its end"],
-  ])("%s is none", (hex, what) => {
+    ["080163ac0200", "an ownership message of unknown kind 8"],
+    ["050163ac0205026e6f", "unknown refusal reason"],
+    ["020163ac0201ff", "text that is not valid UTF-8"],
+    ["010163ac020000", "unexpected trailing data"],
+  ])("the bytes %s are rejected", (hex, what) => {
     expect(() => decodeOwnershipMessage(Buffer.from(hex, "hex"))).toThrow(what);
   });
 });
 
-describe("messages about load", () => {
+describe("load messages", () => {
   const load = { requestsPerSecond: 299.6, storedBytes: 2 ** 40 };
   const report: LoadReport = { kind: "report", cluster: "c", ...load, dismissalState: "done" };
 
-  test("have their bytes, with rates rounded, and come back", () => {
+  test("have a fixed encoding, which rounds the request rate", () => {
     const bytes = encodeLoadMessage(report);
     expect(Buffer.from(bytes).toString("hex")).toBe("010163ac0280808080802002");
     expect(decodeLoadMessage(bytes)).toEqual({ ...report, requestsPerSecond: 300 });
@@ -60,14 +60,14 @@ describe("messages about load", () => {
     expect(decodeLoadMessage(dismissal)).toEqual({ kind: "dismiss", cluster: "c" });
   });
 
-  test("that are none are refused, and whatever is taken has one form", () => {
+  test("are rejected if malformed, and otherwise have exactly one encoding", () => {
     const dismissal = { kind: "dismiss", cluster: "c" } as const;
     fuzzMessages([report, dismissal], encodeLoadMessage, decodeLoadMessage);
   });
 
-  test("with a place that does not exist are refused", () => {
+  test("with an unknown dismissal state are rejected", () => {
     const bytes = encodeLoadMessage(report).slice();
     bytes[bytes.length - 1] = 3;
-    expect(() => decodeLoadMessage(bytes)).toThrow("a place that does not exist");
+    expect(() => decodeLoadMessage(bytes)).toThrow("unknown dismissal state");
   });
 });

@@ -1,4 +1,5 @@
-// Whole nodes that come to a cluster which is there: they know seeds, and nothing of the ring.
+// Tests complete nodes that join an existing cluster. They are configured with seeds, but not with
+// a ring.
 
 import { describe, expect, test } from "vitest";
 import { createKeyspace } from "../../../cluster/keyspace.ts";
@@ -14,7 +15,7 @@ const OPTIONS = {
 } as const;
 const ALL = { consistency: { level: "ALL" } } as const;
 
-test("a node with seeds alone takes requests, joins, and needs nobody to come again", async () => {
+test("a node with only seeds serves requests, joins, and can later restart alone", async () => {
   await inCluster(OPTIONS, async (cluster) => {
     const node = (): ReturnType<typeof cluster.nodes.get> => cluster.nodes.get("n4");
     const client = cluster.client({ at: "n4", attemptsMax: 4 });
@@ -32,8 +33,11 @@ test("a node with seeds alone takes requests, joins, and needs nobody to come ag
   });
 });
 
-describe("a node that does not fit", () => {
-  /** Starts n4 anew on an empty disk; says what it died of, and what it and another tell. */
+describe("a node is refused, and serves no requests", () => {
+  /**
+   * Restarts n4 on an empty disk. Returns the errors that stopped it, and the refusals that any
+   * node reported.
+   */
   async function refusalOf(
     parts: Partial<NodeParts>,
     prepare: (cluster: SmallCluster) => void = () => {},
@@ -59,7 +63,7 @@ describe("a node that does not fit", () => {
     return { errors, events };
   }
 
-  test("in its keyspaces is refused on both sides, and serves nobody", async () => {
+  test("if its keyspaces differ, which both sides report", async () => {
     const keyspaces = [createKeyspace({ name: "data", replicas: { dc1: 2 } })];
     const { errors, events } = await refusalOf({ keyspaces });
     expect(errors).toHaveLength(1);
@@ -67,12 +71,12 @@ describe("a node that does not fit", () => {
     expect([...events].sort()).toEqual(["n4 by n2: keyspaces", "n4 by n3: keyspaces"]);
   });
 
-  test("in its clock likewise", async () => {
+  test("if its clock is far off", async () => {
     const { errors, events } = await refusalOf({}, (cluster) => {
       cluster.world.machines.get("n4")!.wallClock.jump(600_000_000);
     });
     expect(errors).toHaveLength(1);
-    expect(errors[0]).toMatch(/the clock of the other is \d+ ms behind the one here/);
+    expect(errors[0]).toMatch(/the other node's clock is \d+ ms behind this node's clock/);
     expect(events).toContain("n4 by n2: clock");
   });
 });

@@ -20,37 +20,43 @@ const coming = ringOf(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
 const founding = foundingOwnership("test", ring, ["a0-0", "a1-0", "a2-0"]);
 const changing = beginChange(founding, { ring: coming, voters: ["a1-0"], gone: ["a2-0"] });
 
-test.each([founding, changing, switchOver(changing)])("comes back as it was: $step", (it) => {
-  const text = encodeOwnership(it);
-  const back = decodeOwnership(text);
-  expect(back).toEqual(it);
-  expect(encodeOwnership(back)).toBe(text);
-});
+test.each([founding, changing, switchOver(changing)])(
+  "an ownership survives encoding and decoding in step $step",
+  (it) => {
+    const text = encodeOwnership(it);
+    const back = decodeOwnership(text);
+    expect(back).toEqual(it);
+    expect(encodeOwnership(back)).toBe(text);
+  },
+);
 
 test.each([
-  ["no JSON", () => "{"],
+  ["invalid JSON", () => "{"],
   ["null", () => "null"],
-  ["another format", () => changed({ format: 2 })],
-  ["no cluster", () => changed({ cluster: "" })],
-  ["a cluster with a slash", () => changed({ cluster: "a/b" })],
+  ["an unsupported format", () => changed({ format: 2 })],
+  ["an empty cluster name", () => changed({ cluster: "" })],
+  ["a cluster name with a slash", () => changed({ cluster: "a/b" })],
   ["epoch 0", () => changed({ epoch: 0 })],
-  ["no first epoch", () => changed({ firstEpoch: undefined })],
-  ["an epoch before the first", () => changed({ firstEpoch: 9 })],
+  ["a missing first epoch", () => changed({ firstEpoch: undefined })],
+  ["an epoch before the first epoch", () => changed({ firstEpoch: 9 })],
   ["an unknown step", () => changed({ step: "soon" })],
-  ["a stable one with a change", () => changed({ step: "stable" })],
-  ["a transfer without one", () => changed({ change: null })],
-  ["no ring", () => changed({ ring: 3 })],
-  ["a ring that is none", () => changed({ ring: "{}" })],
-  ["no voters", () => changed({ voters: [] })],
-  ["a voter twice", () => changed({ voters: ["a0-0", "a0-0"] })],
-  ["a voter who is no node", () => changed({ voters: ["a9-9"] })],
-  ["a change that is none", () => changed({ change: "x" })],
-  ["gone that is no list", () => changed({ change: { ring: "", voters: [], gone: 1 } })],
-])("refuses %s", (_, text) => {
+  ["the step stable with a change", () => changed({ step: "stable" })],
+  ["the step transfer without a change", () => changed({ change: null })],
+  ["a ring that is not a string", () => changed({ ring: 3 })],
+  ["an invalid ring", () => changed({ ring: "{}" })],
+  ["an empty list of voters", () => changed({ voters: [] })],
+  ["a duplicate voter", () => changed({ voters: ["a0-0", "a0-0"] })],
+  ["a voter that is not in the ring", () => changed({ voters: ["a9-9"] })],
+  ["a change that is not an object", () => changed({ change: "x" })],
+  [
+    "a list of gone nodes that is not an array",
+    () => changed({ change: { ring: "", voters: [], gone: 1 } }),
+  ],
+])("decoding an ownership rejects %s", (_, text) => {
   expect(() => decodeOwnership(text())).toThrow(RingError);
 });
 
-test("any text is refused, or is one of these", () => {
+test("arbitrary text is either rejected, or decoded as a valid ownership", () => {
   fuzz({
     samples: [founding, changing].map((it) => Buffer.from(encodeOwnership(it))),
     refusals: ["RING_TEXT"],
@@ -62,7 +68,7 @@ test("any text is refused, or is one of these", () => {
   });
 });
 
-test("any text is refused, or introduces a node", () => {
+test("arbitrary text is either rejected, or decoded as a valid introduction", () => {
   const keyspaces = { ks: { replicas: "a 3", policy: "dvv" }, other: {} };
   const introduction = encodeIntroduction({ node: "n1", ring: "8 fixed partitions", keyspaces });
   fuzz({
@@ -80,7 +86,7 @@ test("any text is refused, or introduces a node", () => {
   });
 });
 
-test("any bytes are the file that was written, or set aside", () => {
+test("an ownership file is either read intact, or renamed as damaged", () => {
   const introduction = { node: "n1", ring: "", keyspaces: {} };
   const open = (disk: MemoryDisk) => new OwnershipFile(disk.mount(), "/node", introduction);
   const disk = new MemoryDisk();

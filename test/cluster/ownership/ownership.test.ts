@@ -34,7 +34,10 @@ function planned(before: Ring | undefined, nodes: readonly RingNode[], kind: str
   return plan(before, nodes, RULES, strategy, new Random(7)).ring;
 }
 
-/** A founding one, and the three steps to a ring of other nodes. */
+/**
+ * Returns an initial ownership, followed by the three steps of a change to the nodes `after`. The
+ * invariants I1 to I3 in the titles below are defined in cluster/ownership/ownership.ts.
+ */
 function stepsOf(
   before: readonly RingNode[],
   after: readonly RingNode[],
@@ -61,13 +64,13 @@ describe("a change of the ring", () => {
     Ownership,
   ];
 
-  test("I1: every step has the next epoch", () => {
+  test("I1: increments the epoch with every step", () => {
     const epochs = [stable, transfer, switched, settled].map(({ epoch }) => epoch);
     expect(epochs).toEqual([1, 2, 3, 4]);
     expect(abandonRingChange(transfer).epoch).toBe(3);
   });
 
-  test("I2: goes on only from the step before", () => {
+  test("I2: allows each step only after the preceding step", () => {
     expect(settled.step).toBe("stable");
     expect(settled.ring.nodes).toHaveLength(5);
     expect(abandonRingChange(transfer).ring).toBe(stable.ring);
@@ -77,14 +80,14 @@ describe("a change of the ring", () => {
     expect(() => abandonRingChange(switched)).toThrow("I3");
   });
 
-  test("members are all of both rings, but for those that are gone", () => {
+  test("has the nodes of both rings as members, except those that are gone", () => {
     const [, leaving] = stepsOf(FIVE, FOUR, "fixed", ["a2-0"]);
     expect(listRingNodes(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
     expect(listChangeMembers(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
     expect(listChangeMembers(settled)).toHaveLength(5);
   });
 
-  test("both lists of voters decide how a switch ends, and those of now all else", () => {
+  test("is decided by both lists of voters in the switch step, and by one otherwise", () => {
     const { voters } = stable;
     expect(getRegisterVoters(stable)).toEqual({ epoch: 1, voters });
     expect(getRegisterVoters(transfer)).toEqual({ epoch: 2, voters, gone: [] });
@@ -98,8 +101,8 @@ describe("a change of the ring", () => {
   });
 });
 
-describe.each(["fixed", "random"])("rings of %s tokens", (kind) => {
-  test("have the same owners and lists when they get the tokens of another", () => {
+describe.each(["fixed", "random"])("rings with %s tokens", (kind) => {
+  test("keep their owners and preference lists when refined with more tokens", () => {
     const old = planned(undefined, FOUR, kind);
     const other = planned(old, FIVE, "fixed" === kind ? "fixed" : "random");
     const fine = refineRing(old, other.tokens);
@@ -117,11 +120,11 @@ describe.each(["fixed", "random"])("rings of %s tokens", (kind) => {
   const changes: [string, readonly RingNode[], readonly RingNode[]][] = [
     ["a node joins", FOUR, FIVE],
     ["a node leaves", FIVE, FOUR],
-    ["one takes the place of another", FIVE.slice(0, 4), FIVE.slice(1)],
-    ["two take the places of two", FIVE.slice(0, 4), [...FIVE.slice(2), ...racksOf([1], "b")]],
+    ["one node replaces another", FIVE.slice(0, 4), FIVE.slice(1)],
+    ["two nodes replace two others", FIVE.slice(0, 4), [...FIVE.slice(2), ...racksOf([1], "b")]],
   ];
 
-  test.each(changes)("I3: %s, and quorums of two steps in a row meet", (_, before, after) => {
+  test.each(changes)("I3: when %s, the quorums of adjacent steps intersect", (_, before, after) => {
     const nodes = after.map((node) => ({ ...node, dc: "a" }));
     const steps = stepsOf(before, nodes, kind);
     let pairs = 0;
@@ -132,13 +135,16 @@ describe.each(["fixed", "random"])("rings of %s tokens", (kind) => {
     expect(pairs).toBeGreaterThan(100);
   });
 
-  test("I3: two steps apart they may miss each other, so the check above can fail", () => {
+  test("I3: quorums two steps apart may not intersect, so the check above can fail", () => {
     const steps = stepsOf(FIVE.slice(0, 4), FIVE.slice(1), kind);
-    expect(() => checkMeeting(steps[1]!, steps[3]!)).toThrow("miss each other");
+    expect(() => checkMeeting(steps[1]!, steps[3]!)).toThrow("do not intersect");
   });
 });
 
-/** Of every position, each least set of readers at the one step and of writers at the other. */
+/**
+ * Checks that, at every ring position, each read quorum under `reading` intersects each write
+ * quorum under `writing`. Returns the number of pairs checked.
+ */
 function checkMeeting(reading: Ownership, writing: Ownership): number {
   const readers = topologyOf(reading, KEYSPACE);
   const writers = topologyOf(writing, KEYSPACE);
@@ -164,7 +170,7 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
         for (const write of writeSets) {
           pairs++;
           if (read.some((node) => write.includes(node))) continue;
-          throw new Error(`${read} (step ${reading.step}) and ${write} miss each other`);
+          throw new Error(`${read} (step ${reading.step}) and ${write} do not intersect`);
         }
       }
     }

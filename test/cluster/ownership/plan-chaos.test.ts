@@ -1,4 +1,5 @@
-// Operators who change the ring at the same time, under faults: judged by what every node adopts.
+// Simulates operators who change the ring concurrently, under faults, and checks the ownership that
+// each node adopts.
 
 import { expect, test } from "vitest";
 import { isNightly, upTo } from "../simulation/run-scenario.ts";
@@ -6,7 +7,7 @@ import { runPlanChaos } from "./plan-world.ts";
 
 const CHAOS_MS = 15_000;
 
-test("one value an epoch, none left before all know it, and an end to every change", async () => {
+test("epochs are unique, steps wait for all members, and every change finishes", async () => {
   const totals = { changes: 0, givenUp: 0, refused: 0 };
   for (const seed of upTo(isNightly ? 300 : 5)) {
     const { violations, changes, givenUp, refused } = await runPlanChaos(seed, CHAOS_MS);
@@ -21,12 +22,12 @@ test("one value an epoch, none left before all know it, and an end to every chan
 });
 
 test.each([
-  ["step-before-all-know", /^n\d knows \d+, not \d+, at its end$/],
-  // The next voters never heard of the plan that they are to decide on.
-  ["consensus-one-majority", /^no change can be begun any more$/],
-])("the mistake %s is found", async (planted, expected) => {
+  ["step-before-all-know", /^step \d+ ended while n\d was still at epoch \d+$/],
+  // With this bug, the next voters never receive the ownership on which they must vote.
+  ["consensus-one-majority", /^no ring change could be started after the faults ended$/],
+])("the injected bug %s is detected", async (planted, expected) => {
   let violations: readonly string[] = [];
-  // By day the search begins at the first seed that is known to show it.
+  // Except in nightly runs, the search starts at the first seed that is known to expose the bug.
   for (let seed = isNightly ? 1 : 2; seed < 500 && violations.length === 0; seed++) {
     ({ violations } = await runPlanChaos(seed, CHAOS_MS, planted));
   }
