@@ -3,7 +3,7 @@ import { getRequestSequence, SLOTS, SlotTable } from "../../cluster/replication/
 import { Random } from "../../workloads/random.ts";
 
 describe("a slot table", () => {
-  it("holds what a map would hold, by numbers that are never given out again", () => {
+  it("behaves like a Map, and never reuses a request number", () => {
     const random = new Random(1);
     const table = new SlotTable<number>(1 + random.nextBelow(2 ** 32));
     const model = new Map<number, number>();
@@ -29,7 +29,7 @@ describe("a slot table", () => {
     expect(table.values().sort()).toEqual([...model.values()].sort());
   });
 
-  it("gives each number a turn of its own, and begins anew after the last one", () => {
+  it("gives each request its own sequence number, and wraps around after the last one", () => {
     const table = new SlotTable<number>(2 ** 37 - 2);
     const numbers = Array.from({ length: 4 }, (_, i) => {
       const number = table.reserve();
@@ -40,7 +40,7 @@ describe("a slot table", () => {
     expect(numbers.every(Number.isSafeInteger)).toBe(true);
   });
 
-  it("is full when every slot is taken, and takes no value for a number that is closed", () => {
+  it("is full when every slot is taken, and rejects a value for a deleted number", () => {
     const table = new SlotTable<string>(1);
     const numbers = Array.from({ length: SLOTS }, () => table.reserve());
     expect(table.isFull).toBe(true);

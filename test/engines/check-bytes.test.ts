@@ -1,4 +1,4 @@
-// Goal: no engine takes anything but bytes as a key, value or bound, in any method or thread.
+// Checks that every engine accepts only bytes as a key, value or bound, in every method and thread.
 
 import vm from "node:vm";
 import { afterAll, describe, expect, test } from "vitest";
@@ -17,7 +17,7 @@ const WRONG = ["ann", "", 7, null, [1, 2], new Uint16Array(2), new ArrayBuffer(2
 const OPERATION = { type: "put", key: KEY, value: KEY };
 const NOT_BATCHES = [[OPERATION], OPERATION, new Map([[KEY, KEY]]), undefined] as never[];
 
-/** A user's own batch, which has not checked its operations. */
+/** Returns a user-defined batch, which does not validate its operations. */
 function makeBatch(key: Uint8Array, value: Uint8Array): Batch {
   const forEach = (visit: BatchVisitor) => visit(key, value);
   return { count: 1, byteLength: 6, forEach } as Batch;
@@ -34,7 +34,7 @@ function listCalls(engine: Engine, wrong: never): Record<string, () => unknown> 
     "key of batch": () => engine.batch(makeBatch(wrong, KEY)),
     "value of batch": () => engine.batch(makeBatch(KEY, wrong)),
     "scan gt": () => engine.scan({ gt: wrong }),
-    "scan gte, of one record": () => engine.scan({ gte: wrong, limit: 1 }),
+    "scan gte with limit 1": () => engine.scan({ gte: wrong, limit: 1 }),
     "scan lt": () => engine.scan({ lt: wrong }),
     "scan lte": () => engine.scan({ lte: wrong }),
   };
@@ -43,7 +43,7 @@ function listCalls(engine: Engine, wrong: never): Record<string, () => unknown> 
 const REFUSED = { code: "ENGINE_TYPE", message: expect.stringContaining("Buffer.from") };
 
 describe.each(engineNames())("%s", (name) => {
-  test.each(["owner", "attached"])("refuses other types, and stores nothing: %s", async (who) => {
+  test.each(["owner", "attached"])("rejects non-byte input in the %s thread", async (who) => {
     await inTempDir(async (dir) => {
       const module = await loadEngine(name);
       const options = completeOptions({ dir });
@@ -75,7 +75,7 @@ describe.each(engineNames())("%s", (name) => {
   });
 });
 
-test("a batch refuses other types, and stays as it was", () => {
+test("a WriteBatch rejects non-byte input, and stays unchanged", () => {
   const batch = new WriteBatch();
   for (const wrong of WRONG) {
     expect(() => batch.put(wrong, KEY)).toThrow(expect.objectContaining(REFUSED));
@@ -85,7 +85,7 @@ test("a batch refuses other types, and stays as it was", () => {
   expect([batch.count, batch.byteLength]).toEqual([0, 0]);
 });
 
-test("a Uint8Array of another realm is bytes", () => {
+test("a Uint8Array from another realm is accepted as bytes", () => {
   const foreign = vm.runInNewContext("new Uint8Array([1, 2])");
   expect(new WriteBatch().put(foreign, foreign).byteLength).toBe(4);
 });

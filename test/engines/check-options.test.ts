@@ -1,4 +1,5 @@
-// Goal: options that a JavaScript caller gets wrong are refused by name, before a folder is made.
+// Checks that an invalid option from a JavaScript caller is rejected by name, before any folder is
+// created.
 
 import { expect, test } from "vitest";
 import { RingbenchLevel } from "../../engines/level/level.ts";
@@ -9,7 +10,7 @@ import { MemoryFileSystem } from "./support/memory-filesystem.ts";
 const dir = "/store";
 
 test.each<[object, string]>([
-  [{ cacheBytes: "32MiB" }, "cacheBytes must be a number of bytes, 0 or more, not '32MiB'"],
+  [{ cacheBytes: "32MiB" }, "cacheBytes must be a number of bytes, 0 or more, got '32MiB'"],
   [{ cacheBytes: -5 }, "cacheBytes must be"],
   [{ cacheBytes: Number.NaN }, "cacheBytes must be"],
   [{ scratch: "false" }, "scratch must be true or false"],
@@ -18,11 +19,11 @@ test.each<[object, string]>([
   [{ clock: () => 0 }, "clock must be"],
   [{ onEvent: "log" }, "onEvent must be"],
   [{ settings: 1 }, "settings must be"],
-  [{ durabilty: "sync" }, "no option durabilty; did you mean durability?"],
+  [{ durabilty: "sync" }, "unknown option durabilty; did you mean durability?"],
   [{ durablity: "sync" }, "did you mean durability?"],
   [{ cache_bytes: 1 }, "did you mean cacheBytes?"],
   [{ setitngs: {} }, "did you mean settings?"],
-])("openEngine and Level refuse %o", async (wrong, text) => {
+])("openEngine and RingbenchLevel reject %o", async (wrong, text) => {
   const fileSystem = new MemoryFileSystem();
   const options = { fileSystem, ...wrong };
   const refusal = { code: "ENGINE_OPTION", message: expect.stringContaining(text) };
@@ -36,14 +37,14 @@ test.each<[object, string]>([
 });
 
 test.each([undefined, null, "data", {}, { dir: "" }, { dir: 1 }])(
-  "the options %o name no folder",
+  "openEngine rejects the options %o, which have no valid dir",
   async (options) => {
     const refusal = { code: "ENGINE_OPTION", message: expect.stringContaining("option dir") };
     await expect(openEngine("lsm", options as never)).rejects.toMatchObject(refusal);
   },
 );
 
-test("fields that resemble no option are allowed", async () => {
+test("unknown fields are allowed if they do not resemble an option", async () => {
   const extra = { lock: true, dirs: [], name: "a", cacheSize: 1, compression: false };
   const options = { fileSystem: new MemoryFileSystem(), ...extra };
   await (await openEngine("lsm", { dir, ...options })).close();
@@ -53,7 +54,7 @@ test("fields that resemble no option are allowed", async () => {
   await database.close();
 });
 
-test("an option that is undefined has its default", () => {
+test("an option that is set to undefined gets its default", () => {
   const { cacheBytes } = completeOptions({ dir, cacheBytes: undefined as never });
   expect(cacheBytes).toBe(completeOptions({ dir }).cacheBytes);
 });

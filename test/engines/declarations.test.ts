@@ -18,8 +18,8 @@ import { inTempDir } from "./support/stores.ts";
 const MIB = 2 ** 20;
 const CACHES = [0, 100_000, MIB + 1, 32 * MIB, 2048 * MIB, 2 ** 36];
 
-describe("our engines", () => {
-  test.each(engineNames())("%s declares values within their ranges for any cache", async (name) => {
+describe("the declarations of the built-in engines", () => {
+  test.each(engineNames())("%s declares valid values for any cache size", async (name) => {
     const module = await loadEngine(name);
     for (const cacheBytes of CACHES) {
       expect(findMalformedDeclaration(module, cacheBytes)).toBeUndefined();
@@ -36,7 +36,7 @@ describe("our engines", () => {
     ["leveldb", "writeBufferBytes", 2],
     ["rocksdb", "memtableBytes", 1],
   ])(
-    "the memtables of %s are as their profiles say, within the cache",
+    "the memtable profiles of %s have the expected sizes, and fit in the cache",
     async (name, key, count) => {
       const module = await loadEngine(name);
       const sizeOf = (profile: string, cacheBytes: number) => {
@@ -55,7 +55,7 @@ describe("our engines", () => {
   );
 });
 
-describe("the module of a user", () => {
+describe("a user-defined engine module", () => {
   const load = (fields: string) =>
     inTempDir((dir) => {
       const file = path.join(dir, "mine.mjs");
@@ -67,30 +67,30 @@ describe("the module of a user", () => {
   const setting = (fields: string) => `settings: () => ({ a: { meaning: "m", ${fields} } })`;
 
   test.each([
-    ["settings() { throw new Error('no\\nmore'); }", '`settings(33554432)` throws "no"; let it'],
+    ["settings() { throw new Error('no\\nmore'); }", '`settings(33554432)` threw "no"; it must'],
     ["settings: async () => ({})", "`settings()` must return an object"],
     ["settings: () => ({ a: 1 })", "setting a must be an object"],
-    [setting("kind: 'number'"), "as `kind`, not number"],
-    [setting("kind: 'boolean', default: 1"), "setting a needs true or false"],
+    [setting("kind: 'number'"), "as `kind`, got number"],
+    [setting("kind: 'boolean', default: 1"), "setting a requires true or false"],
     [setting("kind: 'module'"), "a string as `default`"],
     [setting("kind: 'choice', values: []"), "strings as `values`"],
-    [setting("kind: 'integer', default: 1, min: 0"), "whole numbers as"],
-    [setting("kind: 'integer', default: 3, min: 0, max: 2"), "from 0 to 2, not 3"],
-    [setting("kind: 'boolean', default: true, meaning: ' '"), "needs a `meaning`"],
+    [setting("kind: 'integer', default: 1, min: 0"), "integers as"],
+    [setting("kind: 'integer', default: 3, min: 0, max: 2"), "from 0 to 2, got 3"],
+    [setting("kind: 'boolean', default: true, meaning: ' '"), "requires a non-empty `meaning`"],
     [setting("kind: 'boolean', default: true, defaultText: 1"), "`defaultText`"],
     [setting("kind: 'boolean', default: true, rangeNote: 1"), "`rangeNote`"],
     ["profiles: () => ({})", "`profiles()` must return an array"],
-    ["profiles: () => [null]", "profile 1 needs a `name`"],
-    ["profiles: () => [{ name: 'p', settings: {} }]", "profile p needs a `why`"],
-    ["profiles: () => [{ name: 'p', why: 'w', settings: { a: NaN } }]", "p needs `settings`"],
-  ])("is refused with %s", async (fields, words) => {
+    ["profiles: () => [null]", "profile 1 requires a `name`"],
+    ["profiles: () => [{ name: 'p', settings: {} }]", "profile p requires a `why`"],
+    ["profiles: () => [{ name: 'p', why: 'w', settings: { a: NaN } }]", "p requires `settings`"],
+  ])("is rejected with %s", async (fields, words) => {
     await expect(load(fields)).rejects.toMatchObject({
       code: "ENGINE_UNKNOWN",
       message: expect.stringContaining(words),
     });
   });
 
-  test("may have other fields of these names, which stay as they are", async () => {
+  test("may have non-function settings and profiles fields, which are left unchanged", async () => {
     const module = await load("settings: { mine: 1 }, profiles: ['fast']");
     expect(module).toMatchObject({ settings: { mine: 1 }, profiles: ["fast"] });
     expect(getDeclaredSettings(module, MIB)).toEqual({});
@@ -98,7 +98,7 @@ describe("the module of a user", () => {
   });
 });
 
-describe("the case of profiles", () => {
+describe("the conformance case for profiles", () => {
   const good = { name: "good", why: "it helps", settings: { autoMerge: false } };
   const many = (count: number) => {
     return Array.from({ length: count }, (_, i) => ({ ...good, name: `p${i}` }));
@@ -114,24 +114,24 @@ describe("the case of profiles", () => {
     return { outcome: "failed", message: expect.stringContaining(words) };
   };
 
-  test("passes eight", async () => {
+  test("passes with eight profiles", async () => {
     expect(await run(many(8))).toMatchObject({ outcome: "passed" });
   });
 
   test.each<[string, EngineProfile[]]>([
-    ["there are 9 profiles", many(9)],
+    ["the module declares 9 profiles", many(9)],
     ["two profiles are named good", [good, good]],
     ["letters, digits and hyphens", [{ ...good, name: "a b" }]],
     ["`why` is empty", [{ ...good, why: " " }]],
     ["changes no setting", [{ ...good, settings: {} }]],
     ["does not declare other", [{ ...good, settings: { other: 1 } }]],
     ["from 125 to 10000", [{ ...good, settings: { spacePercentMax: 1 } }]],
-    ["good needs `settings`", [{ ...good, settings: { spacePercentMax: Number.NaN } }]],
+    ["good requires `settings`", [{ ...good, settings: { spacePercentMax: Number.NaN } }]],
   ])("fails with: %s", async (words, profiles) => {
     expect(await run(profiles)).toMatchObject(failed(words));
   });
 
-  test("fails if a profile does not open", async () => {
+  test("fails if the engine does not open with a profile", async () => {
     const result = await run([good], async (options) => {
       if (options.settings.autoMerge === false) throw new EngineError("ENGINE_OPTION", "planted");
       return hashlogModule.open(options);
@@ -139,7 +139,7 @@ describe("the case of profiles", () => {
     expect(result).toMatchObject(failed('profile "good": ENGINE_OPTION: planted'));
   });
 
-  test("fails if a profile loses the record", async () => {
+  test("fails if the engine loses the record with a profile", async () => {
     const result = await run([good], (options) => {
       if (options.settings.autoMerge === false) {
         fs.rmSync(options.dir, { recursive: true, force: true });

@@ -1,5 +1,5 @@
-// Goal: a module of the user's own that does not load is told with file, line and column. Method:
-// one process of Node, as a user has it, loads one module of each kind of mistake.
+// Checks that a user's engine module that fails to load is reported with its file, line and column.
+// A plain Node process, without vitest's loader, loads one module for each kind of mistake.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -8,7 +8,7 @@ import path from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
-/** Modules by name: the text, the expected part of the message, and the place, if Node knows it. */
+/** By file name: the source, the expected part of the message, and the position if Node has one. */
 const MODULES: Readonly<Record<string, readonly [string, string, string?]>> = {
   "syntax.mjs": [
     "export const a = 1;\nexport const = 2;\n",
@@ -36,14 +36,14 @@ const MODULES: Readonly<Record<string, readonly [string, string, string?]>> = {
     "Unexpected token '='",
     "syntax.mjs:2:14",
   ],
-  "mute.mjs": ["throw 'no error, and so no place';\n", "no error, and so no place"],
+  "throws-string.mjs": ["throw 'a string has no position';\n", "a string has no position"],
 };
 
 let dir = "";
-let told: Readonly<Record<string, { code: string; message: string; position?: string }>> = {};
+let errors: Readonly<Record<string, { code: string; message: string; position?: string }>> = {};
 
 beforeAll(() => {
-  // As the system names it: what a link leads to is what an error speaks of.
+  // Resolves symbolic links, because Node reports the real path in errors.
   dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-position-")));
   for (const [name, [text]] of Object.entries(MODULES)) {
     fs.writeFileSync(path.join(dir, name), text);
@@ -52,26 +52,30 @@ beforeAll(() => {
   const urls = Object.keys(MODULES).map((name) => [name, pathToFileURL(path.join(dir, name)).href]);
   const script = `import { loadEngine } from ${own("registry.ts")};
     import { findErrorPosition } from ${own("error-position.ts")};
-    const told = {};
+    const errors = {};
     for (const [name, url] of ${JSON.stringify(urls)}) {
       await loadEngine(url).catch(({ code, message, cause }) => {
-        told[name] = { code, message, position: findErrorPosition(cause) };
+        errors[name] = { code, message, position: findErrorPosition(cause) };
       });
     }
-    console.log(JSON.stringify(told));`;
+    console.log(JSON.stringify(errors));`;
   const options = ["--input-type=module", "-e", script];
   const { stdout, stderr } = spawnSync(process.execPath, options, { encoding: "utf8" });
   expect(stderr).toBe("");
-  told = JSON.parse(stdout);
+  errors = JSON.parse(stdout);
 });
 
 afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-test.each(Object.entries(MODULES))("%s", (name, [, message, place]) => {
-  const { code, message: said, position } = told[name]!;
-  expect(code).toBe("ENGINE_UNAVAILABLE");
-  expect(said).toContain(`${name} does not load: ${message}; `);
-  expect(position).toBe(place === undefined ? undefined : path.join(dir, place));
-});
+test.each(Object.entries(MODULES))(
+  "reports why and where %s fails to load",
+  (name, [, message, place]) => {
+    const { code, message: said, position } = errors[name]!;
+    const url = pathToFileURL(path.join(dir, name)).href;
+    expect(code).toBe("ENGINE_UNAVAILABLE");
+    expect(said).toContain(`cannot load engine ${url}: ${message}; `);
+    expect(position).toBe(place === undefined ? undefined : path.join(dir, place));
+  },
+);

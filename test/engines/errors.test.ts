@@ -1,5 +1,5 @@
-// Goal: whoever meets an error is told what to do. Method: each code, bare, and those that the
-// engines throw in their own words.
+// Checks that every engine error includes advice on what to do: the default advice of each code,
+// and the messages that the engines write themselves.
 
 import { describe, expect, it, test } from "vitest";
 import {
@@ -12,7 +12,7 @@ import { convertNativeError } from "../../engines/native/native-engine.ts";
 import { engineNames, openEngine } from "../../engines/registry.ts";
 import { inTempDir } from "./support/stores.ts";
 
-/** Typed, so that a code without a line here does not compile. */
+/** The type makes a code that is missing here a compile error. */
 const CODES: Readonly<Record<EngineErrorCode, true>> = {
   ENGINE_CORRUPTION: true,
   ENGINE_LOCKED: true,
@@ -31,23 +31,23 @@ const CODES: Readonly<Record<EngineErrorCode, true>> = {
 };
 const CURE = /\w; \w.{10,}$/;
 
-test.each(Object.keys(CODES) as EngineErrorCode[])("%s has a cure, and one only", (code) => {
+test.each(Object.keys(CODES) as EngineErrorCode[])("%s gets advice exactly once", (code) => {
   const { message } = new EngineError(code, "what went wrong");
   expect(message).toMatch(CURE);
   expect(new EngineError(code, message).message).toBe(message);
-  const own = "what went wrong; a cure of its own";
+  const own = "what went wrong; some specific advice";
   expect(new EngineError(code, own).message).toBe(own);
 });
 
-describe("a full disk", () => {
+describe("the error for a full disk", () => {
   const full = ioError(Object.assign(new Error("ENOSPC: no space"), { code: "ENOSPC" }), "cannot");
 
-  it("has a cure for one who goes on, and for one whose command has ended", () => {
+  it("advises both how to continue and how to restart", () => {
     expect(full).toMatchObject({ code: "ENGINE_NO_SPACE" });
-    expect(full.message).toMatch(/free some space, and go on or start again: .*acknowledged/);
+    expect(full.message).toMatch(/free some space, then retry or restart: .*acknowledged/);
   });
 
-  it("names the file that did not fit, once", () => {
+  it("names the file that could not be written, once", () => {
     const cause = Object.assign(new Error("ENOSPC: no space, write"), { code: "ENOSPC" });
     const { message } = ioError(cause, "cannot sync the log", "/d/7.log");
     expect(message).toMatch(/^\/d\/7\.log: cannot sync the log: ENOSPC: no space, write; /);
@@ -56,12 +56,12 @@ describe("a full disk", () => {
     expect(native.message).toMatch(/^\/d\/data: engine lmdb: put: MDB_MAP_FULL; /);
   });
 
-  it("keeps its words in what comes of it", () => {
+  it("leads to a read-only error that has its own advice", () => {
     expect(createReadOnlyError(full).message).toMatch(/; close the engine and open it again$/);
   });
 });
 
-test.each(engineNames())("%s names a cure for a key that is too long, and for no data", (name) =>
+test.each(engineNames())("%s gives advice for an oversized key and a missing store", (name) =>
   inTempDir(async (dir) => {
     const opened = await openEngine(name, { dir }).catch((error: EngineError) => error);
     if (opened instanceof Error) {
@@ -73,7 +73,7 @@ test.each(engineNames())("%s names a cure for a key that is too long, and for no
     const put = async () => engine.put(long, new Uint8Array(1));
     if (engine.supports.persistent) {
       const error: EngineError = await put().then(
-        () => expect.fail("it takes any key"),
+        () => expect.fail("the oversized key was accepted"),
         (thrown) => thrown,
       );
       expect(error.code).toBe("ENGINE_LIMIT");
@@ -89,11 +89,11 @@ test.each(engineNames())("%s names a cure for a key that is too long, and for no
   }),
 );
 
-describe("an error of the operating system", () => {
+describe("an operating system error", () => {
   const advise = (code: string) =>
     ioError(Object.assign(new Error("failed"), { code }), "cannot").message.split("; ")[1];
 
-  it("has advice of its own", () => {
+  it("has distinct advice for each errno code", () => {
     const codes = `EMFILE ENFILE ENOSPC EDQUOT EFBIG EACCES EPERM EROFS ENOENT EEXIST ENOTDIR EISDIR
       ENOTEMPTY ENAMETOOLONG ELOOP EXDEV EMLINK EIO ENXIO ENODEV ESTALE ETIMEDOUT ENOTCONN ENOLCK
       ENOMEM EBUSY ETXTBSY EAGAIN EINTR EBADF EINVAL ENOTSUP ENOSYS UNKNOWN`.split(/\s+/);
@@ -108,7 +108,7 @@ describe("an error of the operating system", () => {
     ["ENFILE", "IO error: /d/000007.ldb: Too many open files in system"],
     ["EDQUOT", "Disk quota exceeded"],
     ["EACCES", "EACCES: permission denied, open '/d/7.sst'"],
-  ])("%s has it too when only a text names it", (code, text) => {
+  ])("gets the advice for %s when only the message identifies it", (code, text) => {
     expect(convertNativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(
       advise(code),
     );

@@ -1,4 +1,5 @@
-// What surrounds runs: an end asked for in the middle of one, and plans with something taken out.
+// Tests the code around simulation runs: interruption, plans with an operation removed, and
+// reporting.
 
 import { expect, test } from "vitest";
 import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
@@ -12,7 +13,7 @@ import { drawPlan } from "../../../cluster/simulation/simulate.ts";
 import { Random } from "../../../workloads/random.ts";
 import { runScenario } from "./run-scenario.ts";
 
-test("a run ends where it is when it is interrupted, and its seed does not count", async () => {
+test("an interrupted run stops at once, and its seed is not counted", async () => {
   const reached: number[] = [];
   const judged: number[] = [];
   let isOver = false;
@@ -31,14 +32,14 @@ test("a run ends where it is when it is interrupted, and its seed does not count
   expect(reached).toEqual([...reached].sort((a, b) => a - b));
 });
 
-test("a signal that came while judges were at work is heard before the next seed", async () => {
+test("a signal that arrives while the checkers run is handled before the next seed", async () => {
   let isHeard = false;
   const begun = new Set<number>();
   const scenario: Scenario = {
     ...registerScenario,
     run: async (...given) => {
       const outcome = await registerScenario.run(...given);
-      // As a signal is: in the next turn of the event loop.
+      // Like a real signal, this is delivered in the next event-loop tick.
       systemTimer.nextTurn(() => {
         isHeard = true;
       });
@@ -57,7 +58,7 @@ test("a signal that came while judges were at work is heard before the next seed
   expect({ seeds, begun: [...begun] }).toEqual({ seeds: 1, begun: [7] });
 });
 
-test("taking an operation out leaves the others their chance", async () => {
+test("removing an operation does not change the random choices of the others", async () => {
   const plan = drawPlan(registerScenario, new Random(7), 0.05) as ClusterPlan;
   const asked = async (operations: ClusterPlan["operations"]) => {
     const random = new Random(7).split("run");
@@ -71,28 +72,28 @@ test("taking an operation out leaves the others their chance", async () => {
   expect(await asked(plan.operations.toSpliced(gone, 1))).toEqual(whole.slice(1));
 });
 
-test("a run that ends in an error is a violation, and the next seeds go on", async () => {
+test("a run that throws is reported as a violation, and later seeds still run", async () => {
   const scenario: Scenario = {
     ...registerScenario,
     run: (plan, random, planted) => {
-      if (plan.nodes.length === nodesOfEight) throw new Error("a judge stumbled");
+      if (plan.nodes.length === nodesOfEight) throw new Error("a checker failed");
       return registerScenario.run(plan, random, planted);
     },
   };
   const nodesOfEight = drawPlan(scenario, new Random(8), 0.02).nodes.length;
-  const given = { seeds: [7, 8, 9], minutes: 0.02 };
-  const { seeds, violations } = await runScenario(scenario, given);
+  const options = { seeds: [7, 8, 9], minutes: 0.02 };
+  const { seeds, violations } = await runScenario(scenario, options);
   expect(seeds).toBe(3);
   expect(violations.map(({ seed, checker }) => [seed, checker])).toEqual([[8, "processes"]]);
-  expect(violations[0]!.message).toContain("a judge stumbled");
+  expect(violations[0]!.message).toContain("a checker failed");
 });
 
-test("who got no answer is named", () => {
+test("a liveness violation names the node, or else the session, of the request", () => {
   const event = { index: 0, time: 5e6, process: 0, type: "invoke", f: "get", key: "k" } as const;
   const told = (more: Partial<HistoryEvent>): string =>
     checkRequestLiveness([{ ...event, ...more }], 1).violations[0]!.message;
-  expect(told({ session: "s1" })).toContain("asked by s1 5 ms in");
-  expect(told({ session: "s1", node: "n2" })).toContain("asked of n2 5 ms in");
+  expect(told({ session: "s1" })).toContain("sent by s1 at 5 ms");
+  expect(told({ session: "s1", node: "n2" })).toContain("sent to n2 at 5 ms");
 });
 
 test("seeds without a successful read during the faults are reported", async () => {

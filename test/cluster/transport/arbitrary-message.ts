@@ -1,4 +1,5 @@
-// Messages of every kind for the tests of the codec: short and long fields, numbers up to the last.
+// Generators of every kind of message for the codec tests, with short and long fields and numbers
+// up to the maximum.
 
 import fc from "fast-check";
 import { CLUSTER_ERROR_CODES } from "../../../cluster/errors.ts";
@@ -63,7 +64,7 @@ type KindName = keyof typeof Kind;
 
 const scanPartRows = fc.array(fc.tuple(bytes, bytes), { maxLength: 4 });
 
-/** One for each kind, so that a new kind without one does not compile. */
+/** One generator per message kind. The type makes a kind without a generator a compile error. */
 export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> = {
   get: fc.record({ kind: fc.constant(Kind.get), ...asked, key: bytes, consistency, mode }),
   put: fc.record({

@@ -1,4 +1,5 @@
-// The bytes of messages: what is accepted is exactly what is written, and nothing else does harm.
+// Tests the message codec: the decoder accepts exactly the bytes that the encoder writes, and
+// rejects any other input with an error.
 
 import fs from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -13,13 +14,13 @@ import { messagesByKind } from "./arbitrary-message.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 const RUNS = NIGHTLY ? 5000 : 100;
-/** Samples of a kind of which every bit is flipped. */
+/** The number of sample messages per kind for the truncation and bit-flip tests. */
 const SAMPLES = NIGHTLY ? 40 : 4;
 const SEED = 5;
 
 const kinds = Object.entries(messagesByKind);
 
-/** With plain arrays for bytes, wherever they lie in memory. */
+/** Converts byte fields to plain arrays, so that comparisons ignore the underlying buffers. */
 function comparable(message: Message): unknown {
   return JSON.parse(
     JSON.stringify(message, (_, value: unknown) =>
@@ -28,7 +29,7 @@ function comparable(message: Message): unknown {
   );
 }
 
-/** The message, or undefined when it is refused with the error of the codec; other errors pass. */
+/** Returns the decoded message, or undefined if the codec rejects it. Rethrows other errors. */
 function attempt(bytes: Uint8Array): Message | undefined {
   try {
     return decodeMessage(bytes);
@@ -51,19 +52,19 @@ function bytesOf(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 }
 
-/** Bytes of their own: those of `encodeMessage` have neighbours. */
+/** Returns encoded samples, copied because the results of `encodeMessage` share a buffer. */
 function samplesOf(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
   return fc
     .sample(kind, { numRuns: count, seed: SEED })
     .map((message) => encodeMessage(message).slice());
 }
 
-test("there is a sample of every kind", () => {
+test("there is a generator for every message kind", () => {
   expect(kinds.map(([name]) => name).sort()).toEqual(Object.keys(Kind).sort());
 });
 
 describe.each(kinds)("%s", (_, kind) => {
-  test("comes back as it was", () => {
+  test("round-trips through the codec", () => {
     fc.assert(
       fc.property(kind, (message) => {
         const decoded = decodeMessage(encodeMessage(message));
@@ -74,7 +75,7 @@ describe.each(kinds)("%s", (_, kind) => {
     );
   });
 
-  test("is refused when it is cut anywhere, or goes on", () => {
+  test("is rejected if it is truncated anywhere or has trailing bytes", () => {
     for (const bytes of samplesOf(kind, SAMPLES)) {
       for (let end = 0; end < bytes.length; end++) {
         expect(attempt(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
@@ -83,7 +84,7 @@ describe.each(kinds)("%s", (_, kind) => {
     }
   });
 
-  test("with any bit flipped it is another message or none", () => {
+  test("with any bit flipped, is rejected or is the encoding of another message", () => {
     for (const bytes of samplesOf(kind, SAMPLES)) {
       for (let bit = 0; bit < bytes.length * 8; bit++) {
         const flipped = bytes.slice();
@@ -94,7 +95,7 @@ describe.each(kinds)("%s", (_, kind) => {
   });
 });
 
-test("bytes that nobody wrote are refused, or written the same way", () => {
+test("random bytes are rejected, or re-encode to the same bytes", () => {
   const random = new Random(SEED);
   const all = Object.values(Kind);
   for (let run = 0; run < 20 * RUNS; run++) {
@@ -106,23 +107,23 @@ test("bytes that nobody wrote are refused, or written the same way", () => {
   }
 });
 
-test("damaged messages are refused, or written the same way", () => {
+test("corrupted messages are rejected, or re-encode to the same bytes", () => {
   const messages = kinds.flatMap(([, kind]) => fc.sample(kind, { numRuns: 5, seed: SEED }));
   fuzzMessages(messages, encodeMessage, decodeMessage);
 });
 
-/** Messages are written one behind the other in a piece of memory: so much of it is left. */
+/** Fills the encoder's shared buffer until only `count` bytes are free. */
 function leaveBytes(count: number): void {
   const filler = (length: number) =>
     encodeMessage({ kind: Kind.consensus, keyspace: "u", payload: new Uint8Array(length) });
-  filler(20_000); // Has a piece to itself, and the next one begins another.
+  filler(20_000); // Gets its own buffer, so the next message starts a new one.
   const first = filler(1);
   const second = filler(first.buffer.byteLength - first.length - count - 5);
   expect(second.buffer).toBe(first.buffer);
   expect(second.byteOffset + second.length).toBe(second.buffer.byteLength - count);
 }
 
-test("bounds of bytes hold, so that no message writes beyond its piece", () => {
+test("the size bounds hold, so no message overflows the shared buffer", () => {
   const max = Number.MAX_SAFE_INTEGER;
   const name = "n".repeat(64);
   const names = new Array<string>(33).fill(name);
@@ -166,10 +167,10 @@ test("bounds of bytes hold, so that no message writes beyond its piece", () => {
   }
 });
 
-test("the example in the description is what it says", () => {
+test("the example in the header comment of codec.ts is correct", () => {
   const file = new URL("../../../cluster/wire/codec.ts", import.meta.url);
   const source = fs.readFileSync(fileURLToPath(file), "utf8");
-  const example = /For example `([0-9a-f ]+)` in hexadecimal/.exec(source)![1]!;
+  const example = /For example, `([0-9a-f ]+)` in hexadecimal/.exec(source)![1]!;
   const message: Message = {
     kind: Kind.merge,
     number: 300,
@@ -184,7 +185,7 @@ test("the example in the description is what it says", () => {
   expect([...encodeMessage(message)]).toEqual([...bytes]);
 });
 
-test("what is wrong is named, with its place", () => {
+test("a decoding error names the problem and its byte position", () => {
   const refused = (hex: string): string => {
     try {
       decodeMessage(bytesOf(hex));
@@ -193,17 +194,17 @@ test("what is wrong is named, with its place", () => {
     }
     return "";
   };
-  expect(refused("")).toMatch(/^CLUSTER_MESSAGE 0 .*; see that all nodes/);
-  expect(refused("07")).toMatch(/ 0 .*a kind of message that does not exist: 7/);
-  expect(refused("25 01 08")).toMatch(/ 3 .*a status that does not exist: 8/);
-  expect(refused("25 01 00 00")).toMatch(/ 3 .*goes on behind its end/);
-  expect(refused("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*2 where 0 or 1 must be/);
-  expect(refused("10 01 10")).toMatch(/an error that does not exist: 16/);
-  expect(refused("10 01 01 01 ff 00")).toMatch(/a text that is not UTF-8/);
-  expect(refused("27 01 00 01 01 61 00 00")).toMatch(/keys without versions, or the reverse/);
+  expect(refused("")).toMatch(/^CLUSTER_MESSAGE 0 .*; check that all nodes/);
+  expect(refused("07")).toMatch(/ 0 .*unknown message kind 7/);
+  expect(refused("25 01 08")).toMatch(/ 3 .*unknown status 8/);
+  expect(refused("25 01 00 00")).toMatch(/ 3 .*unexpected trailing data/);
+  expect(refused("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*a flag must be 0 or 1, got 2/);
+  expect(refused("10 01 10")).toMatch(/unknown error code 16/);
+  expect(refused("10 01 01 01 ff 00")).toMatch(/text that is not valid UTF-8/);
+  expect(refused("27 01 00 01 01 61 00 00")).toMatch(/different numbers of keys and versions/);
   expect(refused("04 01 01 01 75 01 7f")).toMatch(/a list that is longer than the message/);
-  expect(refused("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(/a level .* not exist: 10/);
-  expect(refused("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/a mode .* not exist: 12/);
-  expect(refused("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan for no keys/);
-  expect(refused("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/client 0, who is nobody/);
+  expect(refused("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(/unknown consistency level 10/);
+  expect(refused("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/invalid read mode 12/);
+  expect(refused("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan with a limit of 0/);
+  expect(refused("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/the invalid client id 0/);
 });

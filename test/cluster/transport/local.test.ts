@@ -3,7 +3,7 @@ import type { NodeNetwork } from "../../../cluster/runtime.ts";
 import { LocalNetwork } from "../../../cluster/transport/local.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Turns that are taken by hand. */
+/** An event loop that the test advances manually. */
 class ManualTurns {
   readonly microtasks: (() => void)[] = [];
   readonly nextTurns: (() => void)[] = [];
@@ -16,7 +16,7 @@ class ManualTurns {
     this.nextTurns.push(callback);
   }
 
-  /** Runs one round, if one is asked for; says whether it was. */
+  /** Runs one delivery round if one is scheduled, and returns whether it did. */
   round(): boolean {
     const round = this.microtasks.shift() ?? this.nextTurns.shift();
     round?.();
@@ -31,23 +31,23 @@ class ManualTurns {
 const bytes = (...list: number[]): Uint8Array => Uint8Array.from(list);
 
 function pair() {
-  const turns = new ManualTurns();
-  const network = new LocalNetwork(turns);
+  const eventLoop = new ManualTurns();
+  const network = new LocalNetwork(eventLoop);
   const a = network.networkOf("a");
   const b = network.networkOf("b");
-  return { turns, network, a, b };
+  return { eventLoop, network, a, b };
 }
 
-/** What arrives, as "from:first byte". */
+/** Records the datagrams that arrive, as "sender:first byte". */
 function listen(port: NodeNetwork): string[] {
   const heard: string[] = [];
   port.onDatagram((from, datagram) => heard.push(`${from}:${datagram[0]}`));
   return heard;
 }
 
-describe("a network in one process", () => {
-  test("hands on the same bytes, in the order of the sends, after the call that sent them", () => {
-    const { turns, a, b } = pair();
+describe("the in-process network", () => {
+  test("delivers the same bytes, in send order, after the send call returns", () => {
+    const { eventLoop, a, b } = pair();
     const heard = listen(b);
     let last: Uint8Array | undefined;
     const datagram = bytes(3);
@@ -55,33 +55,33 @@ describe("a network in one process", () => {
     b.send("b", bytes(2));
     a.send("b", datagram);
     expect(heard).toEqual([]);
-    turns.all();
+    eventLoop.all();
     expect(heard).toEqual(["a:1", "b:2", "a:3"]);
     b.onDatagram((_from, received) => {
       last = received;
     });
     a.send("b", datagram);
-    turns.all();
+    eventLoop.all();
     expect(last).toBe(datagram);
   });
 
-  test("what is sent within a round is delivered in the next one", () => {
-    const { turns, a, b } = pair();
+  test("delivers a datagram that is sent during a round in the next round", () => {
+    const { eventLoop, a, b } = pair();
     const heard = listen(a);
     b.onDatagram((from, datagram) => b.send(from, datagram));
     a.send("b", bytes(1));
     a.send("b", bytes(2));
-    expect(turns.microtasks).toHaveLength(1);
-    turns.round();
+    expect(eventLoop.microtasks).toHaveLength(1);
+    eventLoop.round();
     expect(heard).toEqual([]);
-    expect(turns.microtasks).toHaveLength(1);
-    turns.round();
+    expect(eventLoop.microtasks).toHaveLength(1);
+    eventLoop.round();
     expect(heard).toEqual(["b:1", "b:2"]);
-    expect(turns.round()).toBe(false);
+    expect(eventLoop.round()).toBe(false);
   });
 
-  test("a conversation without end lets the event loop run now and then", () => {
-    const { turns, a, b } = pair();
+  test("yields to the event loop regularly during an endless exchange", () => {
+    const { eventLoop, a, b } = pair();
     let delivered = 0;
     const answer = (port: NodeNetwork, to: string) => () => {
       delivered++;
@@ -95,9 +95,9 @@ describe("a network in one process", () => {
     let sinceMax = 0;
     for (let i = 0; i < 10_000; i++) {
       const before = delivered;
-      const isTurn = turns.microtasks.length === 0;
-      expect(turns.microtasks.length + turns.nextTurns.length).toBe(1);
-      turns.round();
+      const isTurn = eventLoop.microtasks.length === 0;
+      expect(eventLoop.microtasks.length + eventLoop.nextTurns.length).toBe(1);
+      eventLoop.round();
       if (isTurn) {
         turnsTaken++;
         since = 0;
@@ -109,20 +109,20 @@ describe("a network in one process", () => {
     expect(sinceMax).toBeLessThanOrEqual(1024);
   });
 
-  test("unknown nodes, and those without a handler, are no error", () => {
-    const { turns, a, b } = pair();
-    a.send("nobody", bytes(1));
-    expect(turns.microtasks).toHaveLength(0);
+  test("silently drops datagrams for unknown nodes and nodes without a handler", () => {
+    const { eventLoop, a, b } = pair();
+    a.send("unknown", bytes(1));
+    expect(eventLoop.microtasks).toHaveLength(0);
     a.send("b", bytes(1));
-    turns.all();
+    eventLoop.all();
     const heard = listen(b);
     a.send("b", bytes(2));
-    turns.all();
+    eventLoop.all();
     expect(heard).toEqual(["a:2"]);
   });
 
-  test("a node that is detached neither sends nor hears, nor does its heir what was for it", () => {
-    const { turns, network, a, b } = pair();
+  test("cuts off a detached node, and does not pass its datagrams to its replacement", () => {
+    const { eventLoop, network, a, b } = pair();
     const heard = listen(b);
     const heardByA = listen(a);
     a.send("b", bytes(1));
@@ -132,32 +132,32 @@ describe("a network in one process", () => {
     b.send("a", bytes(3));
     const heir = listen(network.networkOf("b"));
     a.send("b", bytes(4));
-    turns.all();
+    eventLoop.all();
     expect(heard).toEqual([]);
-    // Sent before its end: it is on its way.
+    // This datagram was already in flight when its sender was detached.
     expect(heardByA).toEqual(["b:2"]);
     expect(heir).toEqual(["a:4"]);
-    expect(() => network.networkOf("b")).toThrow("b is attached already");
+    expect(() => network.networkOf("b")).toThrow("b is already attached");
   });
 
-  test("a handler that throws takes nothing from the others", () => {
-    const { turns, a, b } = pair();
+  test("still delivers the other datagrams when a handler throws", () => {
+    const { eventLoop, a, b } = pair();
     const heard: number[] = [];
     b.onDatagram((_from, datagram) => {
       if (datagram[0] === 1) throw new Error("broken");
       heard.push(datagram[0]!);
     });
     for (const first of [1, 2, 1, 3]) a.send("b", bytes(first));
-    expect(() => turns.round()).toThrow("broken");
-    expect(() => turns.round()).toThrow("broken");
-    turns.all();
+    expect(() => eventLoop.round()).toThrow("broken");
+    expect(() => eventLoop.round()).toThrow("broken");
+    eventLoop.all();
     expect(heard).toEqual([2, 3]);
   });
 
-  test.each([1, 2, 3])("any conversation: all, once, in order (seed %i)", (seed) => {
+  test.each([1, 2, 3])("delivers each datagram once, in order (seed %i)", (seed) => {
     const random = new Random(seed);
-    const turns = new ManualTurns();
-    const network = new LocalNetwork(turns);
+    const eventLoop = new ManualTurns();
+    const network = new LocalNetwork(eventLoop);
     const names = ["a", "b", "c"];
     const ports = names.map((name) => network.networkOf(name));
     const sent = new Map(names.map((name) => [name, [] as string[]]));
@@ -182,9 +182,9 @@ describe("a network in one process", () => {
     while (budget > 0) {
       const burst = random.nextBelow(700);
       for (let i = 0; i < burst; i++) send(random.nextBelow(3));
-      for (let i = random.nextBelow(4); i > 0; i--) turns.round();
+      for (let i = random.nextBelow(4); i > 0; i--) eventLoop.round();
     }
-    turns.all();
+    eventLoop.all();
     expect(heard).toEqual(sent);
   });
 });

@@ -1,5 +1,5 @@
-// The sequence of epochs over restarts, crashes and damage, on a disk that loses what was not
-// synced.
+// Tests the sequence of epochs across restarts, crashes and corruption, on a disk that loses
+// unsynced data.
 
 import { describe, expect, it } from "vitest";
 import { ActorEpochs } from "../../../cluster/versioning/replica-versions.ts";
@@ -40,7 +40,7 @@ function codeOf(run: () => unknown): string | undefined {
 }
 
 describe("ActorEpochs", () => {
-  it("hands out no epoch twice, whichever way the process ends", () => {
+  it("never issues an epoch twice, however the process ends", () => {
     const disk = new MemoryDisk();
     const random = new Random(7);
     const seen = new Set<number>();
@@ -65,7 +65,7 @@ describe("ActorEpochs", () => {
     expect(seen.size).toBe(count);
   });
 
-  it("may continue its epochs after it was closed with durable data, and only then", () => {
+  it("keeps earlier epochs current only after a close with durable data", () => {
     const disk = new MemoryDisk();
     const first = open(disk.mount());
     expect(first.start).toBe("new");
@@ -93,7 +93,7 @@ describe("ActorEpochs", () => {
     expect(fourth.isCurrent(fourth.next() + 1)).toBe(false);
   });
 
-  it("writes once for so many epochs, before the first of them", () => {
+  it("writes its file once per lease of epochs, before issuing the first of them", () => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
     const opened = disk.operations;
@@ -107,7 +107,7 @@ describe("ActorEpochs", () => {
     expect(open(disk.mount()).next()).toBeGreaterThan(last);
   });
 
-  it("begins elsewhere when its file is lost, and when only the time tells two lives apart", () => {
+  it("starts in a distant range after losing its file, even if only the time differs", () => {
     const disk = new MemoryDisk();
     const lives = [
       { seed: 1, nowWallMs: 1000 },
@@ -129,7 +129,7 @@ describe("ActorEpochs", () => {
     }
   });
 
-  it("takes a file with any byte changed, cut or of another node for lost", () => {
+  it("treats a corrupted or truncated file, or another node's file, as damaged", () => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
     const old = epochs.next();
@@ -153,7 +153,7 @@ describe("ActorEpochs", () => {
     expect(open(new MemoryDisk(new Map([[FILE, sound]])).mount()).start).toBe("clean");
   });
 
-  it("hands out nothing after a write that failed, whatever it was that failed", () => {
+  it("issues no epoch after a failed write, whichever disk operation failed", () => {
     const probe = new MemoryDisk();
     open(probe.mount());
     for (let at = 1; at <= probe.operations; at++) {
@@ -170,7 +170,7 @@ describe("ActorEpochs", () => {
     }
   });
 
-  it("hands out nothing while the disk is full, nor after it was closed", () => {
+  it("issues no epoch while the disk is full, or after it is closed", () => {
     const disk = new MemoryDisk();
     disk.capacityBytes = 10;
     expect(codeOf(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
@@ -186,7 +186,7 @@ describe("ActorEpochs", () => {
   });
 });
 
-it("takes any bytes for the file that was written, or for a damaged one", () => {
+it("reads a fuzzed file either as the original or as damaged", () => {
   const samples = [true, false].map((dataIsDurable) => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
@@ -206,7 +206,7 @@ it("takes any bytes for the file that was written, or for a damaged one", () => 
     takes(input) {
       const found = readFrom(input);
       if (found.startsWith("damaged ")) return false;
-      if (!written.includes(found)) throw new Error(`${found}, not ${written}`);
+      if (!written.includes(found)) throw new Error(`expected one of ${written}, got ${found}`);
       return true;
     },
   });

@@ -1,5 +1,5 @@
-// Random executions of replicas and clients, beside a model that knows every causal history as a
-// plain set of requests.
+// Random executions of replicas and clients, run alongside a model that tracks each causal history
+// as a plain set of requests.
 
 import fc from "fast-check";
 import type { Context } from "../../../cluster/versioning/codec.ts";
@@ -18,7 +18,7 @@ export type Step =
       readonly isBlind: boolean;
       readonly isDelete: boolean;
     }
-  /** Asks the replica to coordinate an earlier request, counted from the newest. */
+  /** The replica coordinates an earlier request again; `back` counts from the newest. */
   | { readonly kind: "retry"; readonly back: number; readonly replica: number }
   | { readonly kind: "sync"; readonly from: number; readonly to: number };
 
@@ -43,7 +43,7 @@ export function stepLists(options: { readonly retries: boolean }): fc.Arbitrary<
 
 interface Client {
   context: Context | undefined;
-  /** What the context stands for. */
+  /** The requests that the context covers. */
   seen: ReadonlySet<number>;
 }
 
@@ -51,14 +51,14 @@ interface Request {
   readonly id: RequestId;
   readonly value: Uint8Array | undefined;
   readonly context: Context | undefined;
-  /** Everything in its past. */
+  /** All requests in the causal past of this request. */
   readonly history: ReadonlySet<number>;
 }
 
 export class Execution {
   readonly policy: ConflictPolicy;
   readonly sets: DvvSet[] = Array.from({ length: REPLICAS }, () => EMPTY_SET);
-  /** By replica: the requests that reached it, or that somebody knew who wrote to it. */
+  /** For each replica, the requests that it has received, and those in their causal past. */
   readonly known: Set<number>[] = Array.from({ length: REPLICAS }, () => new Set());
   readonly requests: Request[] = [];
   readonly #clients: Client[];
@@ -112,18 +112,19 @@ export class Execution {
       actor: { node: `n${at}`, epoch: 1 },
       nowWallMs: 1000 + ((index * 7919 + at * 104_729) % 50),
     });
-    if (result.outcome === "refused") throw new Error("no bound is set that could refuse");
+    if (result.outcome === "refused")
+      throw new Error("a write was refused although no sibling limit should apply");
     this.sets[at] = this.#stored(result.set);
     for (const seen of history) this.known[at]!.add(seen);
     this.known[at]!.add(index);
   }
 
-  /** As an engine would give it back. */
+  /** Encodes and decodes the set, as storing it in an engine would. */
   #stored(set: DvvSet): DvvSet {
     return this.policy.decode(this.policy.encode(set));
   }
 
-  /** The requests whose versions the replica gives to a reader. */
+  /** Returns the requests whose versions the replica returns to a reader. */
   siblings(at: number): number[] {
     return this.policy
       .read(this.sets[at]!)
@@ -131,7 +132,7 @@ export class Execution {
       .sort((a, b) => a - b);
   }
 
-  /** The requests that the replica knows and that are in the past of no other that it knows. */
+  /** Returns the replica's known requests that are not in the past of another known request. */
   maximal(at: number): number[] {
     const known = [...this.known[at]!];
     return known

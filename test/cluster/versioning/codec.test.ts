@@ -1,4 +1,5 @@
-// Bytes and texts of sets and contexts: what is accepted is exactly what is written.
+// Tests the binary and text encodings of version sets and contexts: the decoders accept exactly
+// what the encoders write.
 
 import assert from "node:assert";
 import fc from "fast-check";
@@ -74,8 +75,8 @@ function comparable(of: DvvSet | Context): unknown {
 
 const SAMPLES = { numRuns: 40, seed: 1 };
 
-describe("damaged bytes", () => {
-  it("of a set are refused, or are those of another, which has a hash", () => {
+describe("corrupted input", () => {
+  it("to decodeSet is rejected, or encodes another set that can be hashed", () => {
     const decode = (bytes: Uint8Array) => {
       const decoded = decodeSet(bytes, PolicyTag.dvv);
       assert(computeVersionsHash(bytes, bytes) > 0);
@@ -85,7 +86,7 @@ describe("damaged bytes", () => {
     fuzzMessages(fc.sample(set, SAMPLES), encode, decode, "VERSION_STATE");
   });
 
-  it("of a set have a hash, or are refused", () => {
+  it("to computeVersionsHash is hashed or rejected", () => {
     fuzz({
       samples: fc.sample(set, SAMPLES).map((of) => encodeSet(of, PolicyTag.dvv).slice()),
       refusals: ["VERSION_STATE"],
@@ -93,19 +94,19 @@ describe("damaged bytes", () => {
     });
   });
 
-  it("of a context are refused", () => {
+  it("to decodeContext is rejected", () => {
     fuzz({
       samples: fc.sample(context, SAMPLES).map((of) => encodeContext(of).slice()),
       refusals: ["VERSION_CONTEXT"],
       takes(input, sample) {
         decodeContext(input);
-        assert.strictEqual(Buffer.compare(input, sample), 0, "a changed context was taken");
+        assert.strictEqual(Buffer.compare(input, sample), 0, "a modified context was accepted");
         return true;
       },
     });
   });
 
-  it("of the text of a context are refused, or are those of another", () => {
+  it("to parseContext is rejected, or is the text of another context", () => {
     fuzz({
       samples: fc.sample(context, SAMPLES).map((of) => Buffer.from(formatContext(of))),
       refusals: ["VERSION_CONTEXT"],
@@ -118,7 +119,7 @@ describe("damaged bytes", () => {
   });
 });
 
-/** The result, or the code of the error; any other error is thrown on. */
+/** Returns the result, or the code of a VersioningError. Rethrows other errors. */
 function attempt<T>(run: () => T): T | string {
   try {
     return run();
@@ -147,8 +148,8 @@ function mutate(bytes: Uint8Array, { at, byte, kind }: Mutation): Uint8Array {
   return new Uint8Array([...bytes.subarray(0, place), byte, ...rest]);
 }
 
-describe("the bytes of a set", () => {
-  it("are those of the worked example in codec.ts", () => {
+describe("the encoding of a version set", () => {
+  it("matches the worked example in codec.ts", () => {
     const hi = new TextEncoder().encode("hi");
     const slots = [
       new Version(7, 12, VersionState.value, hi),
@@ -160,7 +161,7 @@ describe("the bytes of a set", () => {
     );
   });
 
-  it("give back the set", () => {
+  it("round-trips", () => {
     fc.assert(
       fc.property(set, (of) => {
         const decoded = decodeSet(encodeSet(of, PolicyTag.lww), PolicyTag.lww);
@@ -170,7 +171,7 @@ describe("the bytes of a set", () => {
     );
   });
 
-  it("take values of any length, and stay as they are when more is written", () => {
+  it("holds values of any length, and is not overwritten by later encodings", () => {
     const lengths = [0, 64, 65, 4096, 3_000_000, 100];
     const encoded = lengths.map((length) => {
       const slots = [new Version(1, 1, VersionState.value, new Uint8Array(length).fill(length))];
@@ -183,7 +184,7 @@ describe("the bytes of a set", () => {
     }
   });
 
-  it("are refused, or are exactly those of what they are taken for", () => {
+  it("is canonical: any input is rejected, or re-encodes to the same bytes", () => {
     const check = (bytes: Uint8Array) => {
       const decoded = attempt(() => decodeSet(bytes, PolicyTag.dvv));
       if (typeof decoded === "string") expect(decoded).toBe("VERSION_STATE");
@@ -204,20 +205,20 @@ describe("the bytes of a set", () => {
 
   it.each([
     ["actors out of order", [2, 1, 0x62, 1, 1, 0, 1, 0x61, 1, 1, 0]],
-    ["an actor twice", [2, 1, 0x61, 1, 1, 0, 1, 0x61, 1, 1, 0]],
-    ["an actor of whom nothing is known", [1, 1, 0x61, 1, 0, 0]],
-    ["more events than are counted", [1, 1, 0x61, 1, 1, 2, 0, 7, 1, 0, 7, 2]],
-    ["a number that is longer than it must be", [1, 1, 0x61, 0x81, 0x00, 1, 0]],
+    ["a duplicate actor", [2, 1, 0x61, 1, 1, 0, 1, 0x61, 1, 1, 0]],
+    ["an actor with a counter of 0", [1, 1, 0x61, 1, 0, 0]],
+    ["an actor with more slots than its counter", [1, 1, 0x61, 1, 1, 2, 0, 7, 1, 0, 7, 2]],
+    ["a varint that is not in its shortest form", [1, 1, 0x61, 0x81, 0x00, 1, 0]],
     ["an empty name", [1, 0, 1, 1, 0]],
-    ["a name with a character that it may not have", [1, 1, 0x40, 1, 1, 0]],
+    ["a name with an invalid character", [1, 1, 0x40, 1, 1, 0]],
     ["client 0", [1, 1, 0x61, 1, 1, 1, 0, 0, 1]],
-    ["flags that do not exist", [1, 1, 0x61, 1, 1, 1, 8, 7, 1]],
-  ])("are refused with %s", (_what, body) => {
+    ["unknown flags", [1, 1, 0x61, 1, 1, 1, 8, 7, 1]],
+  ])("is rejected with %s", (_what, body) => {
     const bytes = new Uint8Array([PolicyTag.dvv, ...body]);
     expect(attempt(() => decodeSet(bytes, PolicyTag.dvv))).toBe("VERSION_STATE");
   });
 
-  it("are refused without a wait when they claim more than there is", () => {
+  it("is rejected immediately if a count exceeds the size of the input", () => {
     const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
     const claims = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
     for (const claim of claims) {
@@ -228,7 +229,7 @@ describe("the bytes of a set", () => {
 });
 
 describe("contexts", () => {
-  it("go to bytes and back, and to text and back", () => {
+  it("round-trip through both the binary and the text form", () => {
     fc.assert(
       fc.property(context, (of) => {
         for (const back of [decodeContext(encodeContext(of)), parseContext(formatContext(of))]) {
@@ -241,7 +242,7 @@ describe("contexts", () => {
   });
 
   it.each(["{}", "{a@2:5,b@1:3}", "{a@2:5[7#12,7#11],b@1:3}", "{a@0:1}~1700000000000.3"])(
-    "%s is read as it is written",
+    "round-trip from the text %s",
     (text) => {
       expect(formatContext(parseContext(text))).toBe(text);
     },
@@ -266,11 +267,11 @@ describe("contexts", () => {
     "{a@1:1}~5",
     " {}",
     "null",
-  ])("%j is refused", (text) => {
+  ])("are not parsed from the invalid text %j", (text) => {
     expect(attempt(() => parseContext(text))).toBe("VERSION_CONTEXT");
   });
 
-  it("that were changed in any byte are refused", () => {
+  it("are rejected if any byte was changed", () => {
     fc.assert(
       fc.property(context, mutation, (of, change) => {
         const bytes = encodeContext(of);
@@ -282,7 +283,7 @@ describe("contexts", () => {
     );
   });
 
-  it("that are any bytes are refused, and any text that nothing is written as", () => {
+  it("are not decoded from random bytes, or from text that is not canonical", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.string(), (bytes, text) => {
         expect(attempt(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
@@ -297,7 +298,7 @@ describe("contexts", () => {
     );
   });
 
-  it("hold no values: a set's bytes behind a sound checksum are refused", () => {
+  it("are rejected if they contain values, even with a valid checksum", () => {
     const slots = [new Version(1, 1, VersionState.value, new Uint8Array(3))];
     const entries = [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)];
     const bytes = encodeContext({ entries, timeMs: 0, timeCounter: 0 });

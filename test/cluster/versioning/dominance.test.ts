@@ -1,5 +1,5 @@
-// Goal: a set that is said to be the past of another adds nothing to it. Method: a merge of both
-// gives the other one, byte for byte, for random histories.
+// If `isPast` reports that one set is in the causal past of another, merging the two must give the
+// second set, byte for byte. The tests check this on random histories.
 
 import { expect, it } from "vitest";
 import { type ConflictPolicy, createPolicy } from "../../../cluster/versioning/policy.ts";
@@ -9,7 +9,7 @@ import { fuzz } from "../../support/fuzz.ts";
 const HISTORIES = 4000;
 const REPLICAS = 3;
 
-/** All states of some replicas, which write, repeat requests of each other, and merge. */
+/** Returns every encoded state of replicas that write, retry each other's requests, and merge. */
 function randomStates(policy: ConflictPolicy, random: Random): Uint8Array[] {
   const empty = { entries: [], anonymous: [] };
   const replicas = Array.from({ length: REPLICAS }, () => policy.decode(policy.encode(empty)));
@@ -35,7 +35,7 @@ function randomStates(policy: ConflictPolicy, random: Random): Uint8Array[] {
   return states;
 }
 
-it.each(["dvv", "vector-clock"] as const)("%s: the merge of a past is what comes", (name) => {
+it.each(["dvv", "vector-clock"] as const)("%s: merging a dominated set changes nothing", (name) => {
   let [said, missed] = [0, 0];
   for (let seed = 1; seed <= HISTORIES; seed++) {
     const random = new Random(seed);
@@ -49,22 +49,23 @@ it.each(["dvv", "vector-clock"] as const)("%s: the merge of a past is what comes
       const isIt =
         Buffer.compare(policy.encode(merged), b!) === 0 && !policy.isEqual(merged, before);
       const isSaid = policy.isPast(a!, 0, b!, 0);
-      if (isSaid && !isIt) expect.fail(`seed ${seed}, pair ${pair}: it is no past`);
+      if (isSaid && !isIt)
+        expect.fail(`seed ${seed}, pair ${pair}: isPast is true, but the set is not dominated`);
       if (isSaid) said++;
       else if (isIt) missed++;
     }
   }
   expect(said).toBeGreaterThan(HISTORIES);
-  expect(missed / said, "what was left to the general way").toBeLessThan(0.05);
+  expect(missed / said, "the fraction of dominated sets that isPast missed").toBeLessThan(0.05);
 });
 
-it("a set of another policy is refused", () => {
+it("isPast is false for sets of another policy", () => {
   const [dvv, plain] = [createPolicy("dvv"), createPolicy("vector-clock")];
   const states = randomStates(plain, new Random(5));
   for (const a of states) for (const b of states) expect(dvv.isPast(a, 0, b, 0)).toBe(false);
 });
 
-it("bytes of any kind are no past, or refused", () => {
+it("isPast is false, or throws a decoding error, for undecodable bytes", () => {
   const policy = createPolicy("dvv");
   const states = randomStates(policy, new Random(3));
   const newest = states.at(-1)!;
@@ -73,7 +74,7 @@ it("bytes of any kind are no past, or refused", () => {
     refusals: ["VERSION_STATE"],
     takes: (input) => {
       const isIt = policy.isPast(newest, 0, input, 0) || policy.isPast(input, 0, newest, 0);
-      // What is said to be one of two sets can be decoded.
+      // If isPast accepts the input on either side, the input must be decodable.
       if (isIt) policy.decode(input);
       return true;
     },

@@ -1,4 +1,5 @@
-// The vectors of the authors' implementation (ricardobcl/Dotted-Version-Vectors, dvvset.erl).
+// The test vectors of the authors' reference implementation (ricardobcl/Dotted-Version-Vectors,
+// dvvset.erl), with its variable names.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -21,7 +22,7 @@ const byNumber: LessOrEqual = (a, _aBy, b) => Number(textOf(a)) <= Number(textOf
 const bySecond: LessOrEqual = (a, _aBy, b) => secondOf(textOf(a)) <= secondOf(textOf(b));
 const secondOf = (text: string) => Number(text.split(",")[1]);
 
-/** `update` without a server's set. */
+/** Calls `update` for a server that has no set stored yet. */
 function first(of: DvvSet, name: string): DvvSet {
   return update(of, EMPTY_SET, actor(name));
 }
@@ -37,7 +38,7 @@ const X = set(
 const Y: DvvSet = { entries: X.entries, anonymous: [version("10"), version("0")] };
 
 describe("dotted version vector sets", () => {
-  it("join", () => {
+  it("join returns the version vector of a set", () => {
     const A = written([], "v1");
     const A1 = first(A, "a");
     const B1 = update(written(join(A1), "v2"), A1, actor("b"));
@@ -50,7 +51,7 @@ describe("dotted version vector sets", () => {
     ]);
   });
 
-  it("update", () => {
+  it("update replaces the values that the context covers, and keeps the others", () => {
     const A0 = first(written([], "v1"), "a");
     const A1 = update(written(join(A0), "v2"), A0, actor("a"));
     const A2 = update(written(join(A1), "v3"), A1, actor("b"));
@@ -75,7 +76,7 @@ describe("dotted version vector sets", () => {
     expect(notationOf(A4)).toEqual([[["a", 3, ["v5", "v2"]]], []]);
   });
 
-  it("sync", () => {
+  it("sync merges two sets to the same result in either order", () => {
     const both = (a: DvvSet, b: DvvSet, expected: unknown) => {
       expect(notationOf(sync(a, b))).toEqual([expected, []]);
       expect(notationOf(sync(b, a))).toEqual([expected, []]);
@@ -102,7 +103,7 @@ describe("dotted version vector sets", () => {
     expect(notationOf(lww(older, A4))).toEqual(notationOf(sync(A4, lww(older, A4))));
   });
 
-  it("sync and update", () => {
+  it("update keeps a concurrent value of the same actor as a sibling", () => {
     const A0 = first(written([], "v1"), "a");
     const A1 = update(written([], "v2"), A0, actor("a"));
     const A2 = update(written(set([["a", 1, []]]).entries, "v3"), A1, actor("a"));
@@ -111,7 +112,7 @@ describe("dotted version vector sets", () => {
     expect(notationOf(A2)).toEqual([[["a", 3, ["v3", "v2"]]], []]);
   });
 
-  it("event", () => {
+  it("event increments the actor's counter and adds the value", () => {
     const A = set([["a", 1, ["v1"]]]).entries;
     const withEvent = (name: string) =>
       notationOf({ entries: event(A, actor(name), version("v2")), anonymous: [] })[0];
@@ -122,7 +123,7 @@ describe("dotted version vector sets", () => {
     ]);
   });
 
-  it("lww and last", () => {
+  it("last returns the winning value, and lww keeps only that value", () => {
     const Z = set(
       [
         ["a", 4, ["5", "2"]],
@@ -172,7 +173,7 @@ describe("dotted version vector sets", () => {
     ]);
   });
 
-  it("reconcile", () => {
+  it("reconcile replaces all siblings with one anonymous value", () => {
     const by = (resolve: (numbers: number[]) => number, of: DvvSet) =>
       notationOf(reconcile((all) => version(String(resolve(all.map(textOf).map(Number)))), of));
     const sum = (numbers: number[]) => numbers.reduce((a, b) => a + b, 0);
@@ -187,8 +188,8 @@ describe("dotted version vector sets", () => {
     expect(by((numbers) => Math.min(...numbers), Y)).toEqual([entries, ["0"]]);
   });
 
-  it("less", () => {
-    // The first actor of the vectors is the list [a], which in Erlang's order is behind all atoms.
+  it("compareSets orders a set before another only if it is strictly older", () => {
+    // The first actor in the vectors is the list [a], which Erlang sorts after all atoms.
     const A = first(written([], "v1"), "~a");
     const B = first(written(join(A), "v2"), "a");
     const B2 = first(written(join(A), "v2"), "b");
@@ -209,7 +210,7 @@ describe("dotted version vector sets", () => {
     for (const [pair, is] of cases) expect(less(pair), pair).toBe(is);
   });
 
-  it("equal and size", () => {
+  it("equality ignores the values, and the size counts the live versions", () => {
     const A = set(
       [
         ["a", 4, ["v5", "v0"]],

@@ -1,4 +1,5 @@
-// The quick way and the general way to read a set give the same bytes, or the quick one gives up.
+// The fast path for reading a set (`readSingleValue`) either returns the same bytes as the general
+// path, or declines to read the set.
 
 import assert from "node:assert";
 import { describe, expect, it, test } from "vitest";
@@ -18,10 +19,10 @@ import { fuzz } from "../../support/fuzz.ts";
 
 const SETS = 3000;
 
-/** The set of nothing, as any policy writes it. */
+/** The empty set, as encoded by the policy under test. */
 let empty: Uint8Array;
 
-/** Some writes of some clients through some replicas, which now and then hear of each other. */
+/** Returns an encoded set after random writes through replicas that occasionally merge. */
 function randomSet(policy: ConflictPolicy, random: Random): Uint8Array {
   const replicas = Array.from({ length: 1 + random.nextBelow(3) }, () => policy.decode(empty));
   const writes = 1 + random.nextBelow(5);
@@ -44,7 +45,7 @@ function randomSet(policy: ConflictPolicy, random: Random): Uint8Array {
 }
 
 describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
-  it("gives what decoding, reading and encoding give", () => {
+  it("the fast path returns the same value and context as the general path", () => {
     const policy = createPolicy(name);
     empty = policy.encode({ entries: [], anonymous: [] });
     let quickly = 0;
@@ -57,7 +58,10 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
         if (isPlain) {
           const live = policy.decode(set).entries.flatMap((entry) => entry.slots);
           const alive = live.filter(({ state }) => state !== VersionState.superseded);
-          expect(alive.length, `seed ${seed}: gave up on a plain set`).toBeGreaterThan(1);
+          expect(
+            alive.length,
+            `seed ${seed}: the fast path declined a single-value set`,
+          ).toBeGreaterThan(1);
         }
         continue;
       }
@@ -70,7 +74,7 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
     expect(quickly).toBeGreaterThan(SETS / 4);
   });
 
-  it("never takes for plain what the general way refuses", () => {
+  it("the fast path never accepts bytes that the general path rejects", () => {
     const policy = createPolicy(name);
     empty = policy.encode({ entries: [], anonymous: [] });
     const set = randomSet(policy, new Random(4));
@@ -81,13 +85,13 @@ describe.each<PolicyName>(["dvv", "vector-clock"])("%s", (name) => {
         const quick = codeOf(() => readSingleValue(broken, name));
         const general = codeOf(() => policy.decode(broken));
         if (general === undefined) continue;
-        expect(quick, `byte ${at}, bit ${bit}: the quick way read it`).not.toBeUndefined();
+        expect(quick, `byte ${at}, bit ${bit}: the fast path accepted it`).not.toBeUndefined();
       }
     }
   });
 });
 
-test("damaged versions are refused, or found as the general way finds them", () => {
+test("corrupted versions are rejected, or read as the general path reads them", () => {
   const policy = createPolicy("dvv");
   empty = policy.encode({ entries: [], anonymous: [] });
   fuzz({
@@ -111,10 +115,10 @@ function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** The code that it throws, "gave up" for undefined, and undefined when it gives something. */
+/** Returns the thrown error's code, "declined" if `read` returns undefined, or else undefined. */
 function codeOf(read: () => unknown): string | undefined {
   try {
-    return read() === undefined ? "gave up" : undefined;
+    return read() === undefined ? "declined" : undefined;
   } catch (error) {
     return (error as { code?: string }).code ?? "no code";
   }

@@ -8,7 +8,7 @@ function stateOf(clock: HybridClock): [number, number] {
 }
 
 describe("HybridClock", () => {
-  it("follows figure 5 of the paper", () => {
+  it("follows the algorithm in Figure 5 of the hybrid logical clock paper", () => {
     const clock = new HybridClock(100);
     clock.tick(10);
     expect(stateOf(clock)).toEqual([10, 0]);
@@ -28,7 +28,7 @@ describe("HybridClock", () => {
     expect(stateOf(clock)).toEqual([30, 0]);
   });
 
-  it("counts microseconds, and on from them", () => {
+  it("starts the counter at the microseconds of the wall clock", () => {
     const clock = new HybridClock(100);
     clock.tick(10.25);
     expect(stateOf(clock)).toEqual([10, 250]);
@@ -42,7 +42,7 @@ describe("HybridClock", () => {
     expect(stateOf(clock)).toEqual([12, 4]);
   });
 
-  it("goes on when the wall clock jumps back", () => {
+  it("keeps advancing when the wall clock jumps back", () => {
     const clock = new HybridClock(0);
     clock.tick(1_000_000);
     clock.tick(10);
@@ -51,7 +51,7 @@ describe("HybridClock", () => {
     expect(stateOf(clock)).toEqual([1_000_000, 2]);
   });
 
-  it("refuses what is further ahead than allowed, and is as it was then", () => {
+  it("rejects a timestamp beyond the allowed drift, and stays unchanged", () => {
     const clock = new HybridClock(50);
     clock.tick(1000);
     clock.receive(1050, 0, 1000);
@@ -71,7 +71,7 @@ describe("HybridClock", () => {
     expect(stateOf(clock)).toEqual([9000, 5]);
   });
 
-  it("orders every event behind those that it has seen, whatever the wall clocks say", () => {
+  it("orders each event after those it has seen, whatever the wall clocks show", () => {
     const step = fc.record({
       from: fc.nat(2),
       to: fc.nat(2),

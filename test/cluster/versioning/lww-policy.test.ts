@@ -1,12 +1,12 @@
-// What the last write takes the place of, and what counts as lost.
+// Tests which version wins under last-write-wins, and which overwrites count as lost updates.
 
 import { describe, expect, it } from "vitest";
 import type { VersioningError } from "../../../cluster/versioning/errors.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
 import { put, textsOf } from "./writes.ts";
 
-describe("lww", () => {
-  it("counts what nobody had seen, once, and nothing that was", () => {
+describe("the last-write-wins policy", () => {
+  it("counts a lost update once, and only if the winner had not seen the version", () => {
     const policy = createPolicy("lww");
     const first = put(policy, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 10 });
     const { context } = policy.read(first);
@@ -23,7 +23,7 @@ describe("lww", () => {
     expect(policy.lostUpdates).toBe(2);
   });
 
-  it("takes two events of one request for no loss", () => {
+  it("does not count two events of the same request as a lost update", () => {
     const policy = createPolicy("lww");
     const atA = put(policy, undefined, { value: "v", by: "a", number: 1 });
     const atB = put(policy, undefined, { value: "v", by: "b", number: 1 });
@@ -31,7 +31,7 @@ describe("lww", () => {
     expect(policy.lostUpdates).toBe(0);
   });
 
-  it("orders a write behind what its writer saw, though its own clock is slow", () => {
+  it("orders a write after the version its writer read, even with a slow clock", () => {
     const fast = createPolicy("lww");
     const slow = createPolicy("lww");
     const first = put(fast, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 9000 });
@@ -42,7 +42,7 @@ describe("lww", () => {
   });
 
   it.each(["ab", "ba"])(
-    "keeps the later of two writes of one millisecond, by %s",
+    "keeps the later of two writes in the same millisecond, in actor order %s",
     ([one, other]) => {
       const [near, far] = [createPolicy("lww"), createPolicy("lww")];
       const first = put(near, undefined, { value: "v1", by: one!, number: 1, nowWallMs: 10.25 });
@@ -51,7 +51,7 @@ describe("lww", () => {
     },
   );
 
-  it("puts a write without a context over a version from a clock that was ahead", () => {
+  it("lets a write without a context replace a version from a fast clock", () => {
     const fast = createPolicy("lww");
     const slow = createPolicy("lww");
     const first = put(fast, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 9000 });
@@ -60,16 +60,16 @@ describe("lww", () => {
     expect(slow.lostUpdates).toBe(1);
   });
 
-  it("breaks a tie of timestamps by actor, the same way everywhere", () => {
-    const one = createPolicy("lww");
-    const other = createPolicy("lww");
-    const atA = put(one, undefined, { value: "z", by: "a", number: 1 });
-    const atB = put(other, undefined, { value: "y", by: "b", number: 2 });
-    expect(textsOf(one, one.merge(atA, atB))).toEqual(["y"]);
-    expect(textsOf(one, one.merge(atB, atA))).toEqual(["y"]);
+  it("breaks a timestamp tie by actor, in either merge order", () => {
+    const policyA = createPolicy("lww");
+    const policyB = createPolicy("lww");
+    const atA = put(policyA, undefined, { value: "z", by: "a", number: 1 });
+    const atB = put(policyB, undefined, { value: "y", by: "b", number: 2 });
+    expect(textsOf(policyA, policyA.merge(atA, atB))).toEqual(["y"]);
+    expect(textsOf(policyA, policyA.merge(atB, atA))).toEqual(["y"]);
   });
 
-  it("refuses a timestamp too far ahead, from a client and from a node", () => {
+  it("rejects a timestamp that is too far ahead, from a client or a node", () => {
     const ahead = createPolicy("lww");
     const policy = createPolicy("lww", { maxDriftMs: 500 });
     const set = put(ahead, undefined, { value: "v", by: "a", number: 1, nowWallMs: 5000 });

@@ -1,4 +1,4 @@
-// Sets and clocks in the short notation of the published vectors.
+// Builds version sets and clocks from the short notation of the published test vectors.
 
 import {
   type Actor,
@@ -14,18 +14,18 @@ import {
 const text = new TextEncoder();
 const requests = new Map<string, number>();
 
-/** A value by its text; one text is one request. */
+/** Returns a version with the given text as its value. Equal texts share a request number. */
 export function version(value: string): Version {
   const number = requests.get(value) ?? requests.size;
   requests.set(value, number);
   return new Version(1, number, VersionState.value, text.encode(value));
 }
 
-export function textOf(of: Version): string {
-  return new TextDecoder().decode(of.value());
+export function textOf(stored: Version): string {
+  return new TextDecoder().decode(stored.value());
 }
 
-/** Actors of the vectors are single names, without epochs. */
+/** Actors in the test vectors are plain names, without epochs. */
 export function actor(name: string): Actor {
   return { node: name, epoch: 0 };
 }
@@ -42,7 +42,7 @@ export function set(entries: readonly EntryNotation[], anonymous: readonly strin
   };
 }
 
-/** The inverse, without what is only remembered. */
+/** The inverse of `set`. Omits superseded versions, which are kept only to recognise retries. */
 export function notationOf(of: DvvSet): [EntryNotation[], string[]] {
   const entries = of.entries.map(
     ({ node, counter, slots }): EntryNotation => [node, counter, slots.filter(isLive).map(textOf)],
@@ -50,7 +50,7 @@ export function notationOf(of: DvvSet): [EntryNotation[], string[]] {
   return [entries, of.anonymous.map(textOf)];
 }
 
-/** A write of the value by somebody who has seen these entries. */
+/** Returns a write of `value` by a client that has seen the entries in `context`. */
 export function written(context: readonly DvvEntry[], value: string): DvvSet {
   return newWithContext(context, version(value));
 }

@@ -1,4 +1,4 @@
-// What each policy answers where it is known what the answer must be.
+// Tests each conflict policy on scenarios with a known correct result.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -19,7 +19,10 @@ import { put, textsOf } from "./writes.ts";
 const NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 const text = new TextEncoder();
 
-/** Two clients count down from 98, each unites the siblings of its own last answer and adds one. */
+/**
+ * Two clients alternate in writing the numbers 0 to 98. Each write holds the union of the siblings
+ * that the client last saw, plus one new number.
+ */
 function countDown(policy: ConflictPolicy): { siblings: readonly Version[]; union: Set<number> } {
   let set: DvvSet = EMPTY_SET;
   const seen = [EMPTY_SET, EMPTY_SET];
@@ -40,19 +43,19 @@ function countDown(policy: ConflictPolicy): { siblings: readonly Version[]; unio
 describe("sibling explosion", () => {
   const all = new Set(Array.from({ length: 99 }, (_, i) => i));
 
-  it("dvv ends with exactly two siblings, and every number", () => {
+  it("dvv ends with exactly two siblings, which contain every number", () => {
     const { siblings, union } = countDown(createPolicy("dvv"));
     expect(siblings.length).toBe(2);
     expect(union).toEqual(all);
   });
 
-  it("vector-clock ends with 99: every value that was ever put", () => {
+  it("vector-clock ends with 99 siblings, one for every value written", () => {
     const { siblings, union } = countDown(createPolicy("vector-clock"));
     expect(siblings.length).toBe(99);
     expect(union).toEqual(all);
   });
 
-  it("lww ends with one, and has lost numbers", () => {
+  it("lww ends with one version, and has lost some numbers", () => {
     const policy = createPolicy("lww");
     const { siblings, union } = countDown(policy);
     expect(siblings.length).toBe(1);
@@ -62,7 +65,7 @@ describe("sibling explosion", () => {
 });
 
 describe.each(NAMES)("%s", (name) => {
-  it("takes a set as it comes when the own one is its past, however many writes there were", () => {
+  it("reuses an incoming set that dominates the local one, after any number of writes", () => {
     const policy = createPolicy(name);
     let held = put(policy, undefined, { value: "v", by: "a", number: 1 });
     for (let number = 2; number <= 20; number++) {
@@ -75,7 +78,7 @@ describe.each(NAMES)("%s", (name) => {
     }
   });
 
-  it("keeps a delete as a tombstone among the siblings, and a write on top of it", () => {
+  it("stores a delete as a tombstone, which a later write replaces", () => {
     const policy = createPolicy(name);
     const first = put(policy, undefined, { value: "v", by: "a", number: 1 });
     const { context } = policy.read(first);
@@ -90,7 +93,7 @@ describe.each(NAMES)("%s", (name) => {
     expect(policy.merge(written, first)).toEqual(written);
   });
 
-  it("makes no new event of a request that it knows, overwritten or not", () => {
+  it("creates no new event for a retried request, even if it was overwritten", () => {
     const policy = createPolicy(name);
     const first = put(policy, undefined, { value: "v1", by: "a", number: 1 });
     expect(put(policy, first, { value: "v1", by: "a", number: 1 })).toBe(first);
@@ -101,7 +104,7 @@ describe.each(NAMES)("%s", (name) => {
     expect(policy.update(second, retry)).toMatchObject({ outcome: "duplicate", dot, set: second });
   });
 
-  it("refuses the bytes of the other policies", () => {
+  it("rejects sets encoded by the other policies", () => {
     const policy = createPolicy(name);
     for (const other of NAMES.filter((each) => each !== name)) {
       const set = put(createPolicy(other), undefined, { value: "v", by: "a", number: 1 });
@@ -111,7 +114,7 @@ describe.each(NAMES)("%s", (name) => {
 });
 
 describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
-  it("refuses a write without a context over the bound, and merges all the same", () => {
+  it("refuses a write without a context at the sibling limit, but still merges", () => {
     const policy = createPolicy(name, { siblingsMax: 2 });
     let here: DvvSet = EMPTY_SET;
     let there: DvvSet = EMPTY_SET;
@@ -131,7 +134,7 @@ describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
 });
 
 describe("vector-clock", () => {
-  it("keeps all siblings unless a write has seen everything, and dvv only the unseen ones", () => {
+  it("keeps all siblings unless a write has seen them all; dvv keeps only the unseen", () => {
     const siblingsAfter = (name: PolicyName) => {
       const policy = createPolicy(name);
       const first = put(policy, undefined, { value: "v1", by: "a", number: 1 });
@@ -144,7 +147,7 @@ describe("vector-clock", () => {
     expect(siblingsAfter("vector-clock")).toEqual(["v1", "v2", "x"]);
   });
 
-  it("keeps a sibling that the writer overwrote elsewhere", () => {
+  it("keeps a sibling that the writer overwrote on another replica", () => {
     const policy = createPolicy("vector-clock");
     const first = put(policy, undefined, { value: "v1", by: "a", number: 1 });
     const { context } = policy.read(first);

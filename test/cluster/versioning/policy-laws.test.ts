@@ -1,4 +1,5 @@
-// The laws of merging, and the versions that are kept, against causal histories as plain sets.
+// Checks that merging is idempotent, commutative and associative, and compares the surviving
+// versions with a model that tracks causal histories as plain sets.
 
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
@@ -9,7 +10,7 @@ const NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 const IS_NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 vi.setConfig({ testTimeout: IS_NIGHTLY ? 600_000 : 60_000 });
 const RUNS = IS_NIGHTLY ? 10_000 : 300;
-/** Remembers every request of an execution. */
+/** A request memory that is large enough to remember every request of an execution. */
 const ALL = 1000;
 
 function execute(name: PolicyName, steps: readonly Step[], requestMemory?: number): Execution {
@@ -48,7 +49,7 @@ describe.each(NAMES)("%s", (name) => {
     );
   });
 
-  it("merges in any order with retries too, as long as they are remembered", () => {
+  it("merges in any order with retries too, if all requests are remembered", () => {
     fc.assert(
       fc.property(stepLists({ retries: true }), (steps) => expectLaws(execute(name, steps, ALL))),
       { numRuns: RUNS / 2 },
@@ -56,9 +57,10 @@ describe.each(NAMES)("%s", (name) => {
   });
 });
 
-// A plain clock may stand still for a sibling (policy.ts), and then says less.
+// vector-clock is excluded: its clock does not always advance for a sibling (see policy.ts), so it
+// carries less ordering information.
 describe.each(["dvv", "lww"] as const)("%s", (name) => {
-  it("orders sets as their events are ordered", () => {
+  it("orders two sets as their causal histories are ordered", () => {
     fc.assert(
       fc.property(stepLists({ retries: false }), (steps) => {
         const { policy, sets, known } = execute(name, steps);
@@ -98,7 +100,7 @@ describe("dvv", () => {
     );
   });
 
-  it("takes a request that was coordinated several times as one write", () => {
+  it("treats a request that was coordinated several times as one write", () => {
     fc.assert(
       fc.property(stepLists({ retries: true }), (steps) => expectMaximal(steps, ALL)),
       { numRuns: RUNS },
@@ -107,7 +109,7 @@ describe("dvv", () => {
 });
 
 describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
-  it.each([0, 1, 2])("loses nothing when it remembers %i requests of an actor", (memory) => {
+  it.each([0, 1, 2])("loses no write when it remembers %i requests per actor", (memory) => {
     fc.assert(
       fc.property(stepLists({ retries: true }), (steps) => {
         const execution = execute(name, [], memory);
@@ -117,7 +119,8 @@ describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
             const siblings = new Set(execution.siblings(at));
             const lost = execution.maximal(at).filter((request) => !siblings.has(request));
             if (lost.length > 0) expect.fail(`replica ${at} lost ${lost.join()}`);
-            if (!isSubset(siblings, execution.known[at]!)) expect.fail("out of thin air");
+            if (!isSubset(siblings, execution.known[at]!))
+              expect.fail("a replica holds a sibling that it never received");
           }
         }
       }),

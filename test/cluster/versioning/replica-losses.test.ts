@@ -1,5 +1,5 @@
-// Random executions of replicas that crash, fall back to an earlier record and lose their disks,
-// beside a model that knows as plain sets what each of them can still know.
+// Random executions of replicas that crash, roll back to an earlier record and lose their disks. A
+// model tracks, as plain sets, which writes each replica still has in its history.
 
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -9,7 +9,7 @@ import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replic
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Whether a replica takes another epoch after a loss. */
+/** Whether a replica starts a new epoch after it may have lost data. */
 type EpochMode = "on" | "off";
 
 const REPLICAS = 3;
@@ -18,7 +18,7 @@ const RUNS = process.env.RINGBENCH_NIGHTLY === "1" ? 10_000 : 500;
 type Step =
   | { readonly kind: "write"; readonly at: number; readonly readAt: number | undefined }
   | { readonly kind: "send"; readonly at: number; readonly to: number }
-  /** The engine remembers this moment: the next fall-back goes there. */
+  /** "sync" makes the current record durable, and a later "fall-back" rolls back to it. */
   | { readonly kind: "sync" | "crash" | "fall-back" | "restart" | "wipe"; readonly at: number };
 
 const replica = fc.nat(REPLICAS - 1);
@@ -49,7 +49,7 @@ const steps = fc.array(
 
 interface State {
   readonly record: Uint8Array | undefined;
-  /** The writes that the record knows of. */
+  /** The writes in the causal history of the record. */
   readonly known: ReadonlySet<number>;
 }
 
@@ -112,7 +112,10 @@ class Replica {
   }
 }
 
-/** Throws at the first replica that does not hold exactly what nobody whom it knows has seen. */
+/**
+ * Runs the steps, and throws if a replica's siblings are not exactly the writes in its history that
+ * no other write in that history has seen.
+ */
 function run(mode: EpochMode, list: readonly Step[]): void {
   const replicas = ["a", "b", "c"].map((node) => new Replica(node, mode));
   const histories: ReadonlySet<number>[] = [];
@@ -159,14 +162,14 @@ function run(mode: EpochMode, list: readonly Step[]): void {
   }
 }
 
-it("with epochs no loss of memory makes one write hide another", () => {
+it("with epochs, data loss on a replica never makes one write hide another", () => {
   fc.assert(
     fc.property(steps, (list) => run("on", list)),
     { numRuns: RUNS },
   );
 });
 
-it("without epochs some does", () => {
+it("without epochs, some data loss makes one write hide another", () => {
   const result = fc.check(
     fc.property(steps, (list) => run("off", list)),
     { numRuns: RUNS, seed: 1 },

@@ -1,5 +1,5 @@
-// Losses of a replica's memory with a known answer: the scenarios of riak_test (kv679_dataloss,
-// kv679_dataloss_fb2), each with epochs and without.
+// Scenarios with a known result in which a replica loses data, from riak_test (kv679_dataloss,
+// kv679_dataloss_fb2). Each runs with and without actor epochs.
 
 import { describe, expect, it } from "vitest";
 import type { Context } from "../../../cluster/versioning/codec.ts";
@@ -14,7 +14,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { textOf } from "./notation.ts";
 
-/** Whether a replica takes another epoch after a loss. */
+/** Whether a replica starts a new epoch after it may have lost data. */
 type EpochMode = "on" | "off";
 
 const text = new TextEncoder();
@@ -49,7 +49,7 @@ class Replica {
     return new ReplicaVersions({ policy, epochs, mode: this.#mode });
   }
 
-  /** The process dies; the engine falls back to an earlier record, or keeps what it has. */
+  /** Crashes and restarts. The engine rolls back to `record`, or by default loses nothing. */
   crash(record: Uint8Array | undefined = this.record): void {
     this.#disk.losePower();
     this.record = record;
@@ -73,7 +73,7 @@ class Replica {
     return result;
   }
 
-  /** Hands what it holds to the other. */
+  /** Sends this replica's versions to `other`, which merges them. */
   sendTo(other: Replica): { readonly hadLostEvents: boolean; readonly isChanged: boolean } {
     const result = other.versions.apply(
       other.record,
@@ -121,14 +121,14 @@ describe("a coordinator that lost its data", () => {
     expect(run("on")).toEqual(["bob", "jon", "phil"]);
   });
 
-  it("loses one without: it gives the number of an older write again", () => {
+  it("loses a write without epochs, because it reuses the counter of an older one", () => {
     expect(run("off")).toEqual(["bob", "phil"]);
   });
 });
 
-describe("a replicating write to a replica that lost the key", () => {
-  // p1 and p2 are primaries, f1 to f3 fallbacks; hand-offs arrive in an order in which p1 hears of
-  // one of its old writes, but not of all.
+describe("a replica that lost a key and then receives a replicated write", () => {
+  // p1 and p2 are primaries, and f1 to f3 are fallbacks. The handoffs arrive in such an order that
+  // p1 learns of one of its old writes, but not of all of them.
   const run = (mode: EpochMode) => {
     const [p1, p2] = [new Replica("p1", mode), new Replica("p2", mode)];
     const [f1, f2, f3] = ["f1", "f2", "f3"].map((name) => new Replica(name, mode)) as [
@@ -143,11 +143,11 @@ describe("a replicating write to a replica that lost the key", () => {
     p1.sendTo(f2);
     p2.coordinate("w1");
     p2.sendTo(f3);
-    // The local read of p1 fails, so that what f3 hands over is all that it has.
+    // The local read on p1 fails, so p1 has only the versions that f3 hands off.
     p1.record = undefined;
     f3.sendTo(p1);
     f1.sendTo(p2);
-    // A client reads at p2, {p1: 1, p2: 1}, and writes at p1.
+    // A client reads the context {p1: 1, p2: 1} from p2, and writes to p1.
     p1.coordinate("acknowledged", p2.context());
     p1.sendTo(p2);
     f2.sendTo(p2);
@@ -165,7 +165,7 @@ describe("a replicating write to a replica that lost the key", () => {
   });
 });
 
-describe("a replica whose engine fell back", () => {
+describe("a replica whose engine rolled back", () => {
   const fallBack = (mode: EpochMode) => {
     const [a, b] = [new Replica("a", mode), new Replica("b", mode)];
     a.coordinate("v1");
@@ -175,7 +175,7 @@ describe("a replica whose engine fell back", () => {
     return { a, b, old };
   };
 
-  it("numbers under a new epoch after a crash", () => {
+  it("writes under a new epoch after a crash", () => {
     const { a, b, old } = fallBack("on");
     a.crash(old);
     expect(a.coordinate("v3")).toMatchObject({ usedNewEpoch: true });
@@ -183,11 +183,11 @@ describe("a replica whose engine fell back", () => {
     expect(b.siblings()).toEqual(["v2", "v3"]);
   });
 
-  it("numbers under a new epoch after a write that the engine could not keep", () => {
+  it("writes under a new epoch after the engine failed to store a write", () => {
     const [a, b] = [new Replica("a"), new Replica("b")];
     a.coordinate("v1");
     const kept = a.record;
-    // It was visible, and somebody read it.
+    // The write was visible before it failed, and another replica read it.
     a.coordinate("v2");
     a.sendTo(b);
     a.versions.abandon(a.record!);
@@ -205,7 +205,7 @@ describe("a replica whose engine fell back", () => {
     expect(b.siblings()).not.toContain("v3");
   });
 
-  it("notices it without a crash when another replica knows more of it", () => {
+  it("detects the rollback when another replica has seen more of its events", () => {
     const { a, b, old } = fallBack("on");
     a.record = old;
     expect(b.sendTo(a)).toMatchObject({ hadLostEvents: true, isChanged: true });
@@ -214,7 +214,7 @@ describe("a replica whose engine fell back", () => {
     expect(usedNewEpoch).toBe(true);
   });
 
-  it("notices it when a client knows more of it", () => {
+  it("detects the rollback when a client has seen more of its events", () => {
     const { a, b, old } = fallBack("on");
     const context = b.context();
     a.record = old;
@@ -225,7 +225,7 @@ describe("a replica whose engine fell back", () => {
 });
 
 describe("ReplicaVersions", () => {
-  it("takes one epoch for a key, and goes on under it", () => {
+  it("allocates one epoch for a key, and keeps using it", () => {
     const a = new Replica("a");
     const first = a.coordinate("v1");
     const second = a.coordinate("v2", a.context());
@@ -233,7 +233,7 @@ describe("ReplicaVersions", () => {
     expect(second).toMatchObject({ usedNewEpoch: false, dot: { node: "a", counter: 2 } });
   });
 
-  it("gives others nothing of its own epoch", () => {
+  it("does not send its local epoch to other replicas", () => {
     const [a, b] = [new Replica("a"), new Replica("b")];
     a.coordinate("v1");
     a.sendTo(b);
@@ -244,19 +244,22 @@ describe("ReplicaVersions", () => {
     });
   });
 
-  it.each(["dvv", "vector-clock", "lww"] as const)("%s: a retry is the write again", (policy) => {
-    const [a, b] = [new Replica("a", "on", policy), new Replica("b", "on", policy)];
-    a.coordinate("v", undefined, 77_001);
-    const record = a.record;
-    expect(a.coordinate("v", undefined, 77_001)).toMatchObject({ outcome: "duplicate" });
-    expect(a.record).toBe(record);
-    b.coordinate("v", undefined, 77_001);
-    exchangeAll([a, b]);
-    expect(a.siblings()).toEqual(["v"]);
-    expect(b.siblings()).toEqual(["v"]);
-  });
+  it.each(["dvv", "vector-clock", "lww"] as const)(
+    "%s: a retry counts as the same write",
+    (policy) => {
+      const [a, b] = [new Replica("a", "on", policy), new Replica("b", "on", policy)];
+      a.coordinate("v", undefined, 77_001);
+      const record = a.record;
+      expect(a.coordinate("v", undefined, 77_001)).toMatchObject({ outcome: "duplicate" });
+      expect(a.record).toBe(record);
+      b.coordinate("v", undefined, 77_001);
+      exchangeAll([a, b]);
+      expect(a.siblings()).toEqual(["v"]);
+      expect(b.siblings()).toEqual(["v"]);
+    },
+  );
 
-  it("refuses damaged bytes, and changes nothing", () => {
+  it("rejects corrupted bytes, and changes nothing", () => {
     const [a, b] = [new Replica("a"), new Replica("b")];
     a.coordinate("v1");
     b.coordinate("w1");

@@ -1,4 +1,4 @@
-// Two events of one request are one write.
+// When a retried request is coordinated twice, its two events count as one write.
 
 import { describe, expect, it } from "vitest";
 import { type DvvSet, EMPTY_SET } from "../../../cluster/versioning/dvv-set.ts";
@@ -7,14 +7,14 @@ import { put, textsOf } from "./writes.ts";
 
 const SIBLING_POLICIES = ["dvv", "vector-clock"] as const;
 
-describe.each(SIBLING_POLICIES)("%s: a request that two coordinators made events of", (name) => {
+describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes", (name) => {
   const policy = createPolicy(name);
   const retried = { value: "v", number: 1 };
   const atA = put(policy, undefined, { ...retried, by: "a" });
   const atB = put(policy, undefined, { ...retried, by: "b" });
   const { context } = policy.read(atA);
 
-  it("is one sibling, whatever the order", () => {
+  it("is one sibling, in either merge order", () => {
     for (const set of [policy.merge(atA, atB), policy.merge(atB, atA)]) {
       expect(textsOf(policy, set)).toEqual(["v"]);
       expect(policy.siblingCount(set)).toBe(1);
@@ -22,13 +22,14 @@ describe.each(SIBLING_POLICIES)("%s: a request that two coordinators made events
     }
   });
 
-  it("is overwritten by a write that saw only one event, wherever it is coordinated", () => {
+  it("is overwritten by a write that saw only one of its events, on any coordinator", () => {
     const over = { value: "w", context, number: 2, client: 2 };
-    // A replica that numbered an event holds it, so that not everybody can be at every set.
+    // A replica always holds the events that it created, so not every actor can have every stored
+    // set.
     const places = [
       { stored: atA, actors: ["a", "c"] },
       { stored: atB, actors: ["b", "c"] },
-      // The plain clock of both is not covered by the context of one.
+      // With plain vector clocks, the context of one event does not cover the merged clock.
       ...(name === "dvv" ? [{ stored: policy.merge(atA, atB), actors: ["a", "b", "c"] }] : []),
       { stored: EMPTY_SET, actors: ["c"] },
     ];
@@ -44,7 +45,7 @@ describe.each(SIBLING_POLICIES)("%s: a request that two coordinators made events
     }
   });
 
-  it("stays gone when its second event comes after two more writes", () => {
+  it("stays overwritten when its second event arrives after two more writes", () => {
     const second = put(policy, atA, { value: "w", context, by: "a", number: 2, client: 2 });
     const seen = policy.read(second).context;
     const third = put(policy, second, { value: "x", context: seen, by: "a", number: 3 });
@@ -52,7 +53,7 @@ describe.each(SIBLING_POLICIES)("%s: a request that two coordinators made events
     expect(textsOf(policy, policy.merge(atB, third))).toEqual(["x"]);
   });
 
-  it("is known for both events where both are, however much was written since", () => {
+  it("stays overwritten in a merge with both events, however many writes followed", () => {
     const both = policy.merge(atA, atB);
     let set = put(policy, atA, { value: "w2", context, by: "a", number: 2, client: 2 });
     for (let number = 3; number < 12; number++) {
@@ -63,13 +64,13 @@ describe.each(SIBLING_POLICIES)("%s: a request that two coordinators made events
     }
   });
 
-  it("is known for both events where both are, though nothing is remembered", () => {
+  it("stays overwritten in a merge with both events, even with no request memory", () => {
     const forgetful = createPolicy(name, { requestMemory: 0 });
     const set = put(forgetful, atA, { value: "w", context, by: "a", number: 2, client: 2 });
     expect(textsOf(forgetful, forgetful.merge(set, policy.merge(atA, atB)))).toEqual(["w"]);
   });
 
-  it("counts once in a crowd, and is overwritten as one", () => {
+  it("counts once among many siblings, and is overwritten as one write", () => {
     const remembering = createPolicy(name, { requestMemory: 100 });
     let [here, there] = [EMPTY_SET as DvvSet, EMPTY_SET as DvvSet];
     for (let number = 0; number < 60; number++) {

@@ -1,4 +1,4 @@
-// The vectors of Voldemort's VectorClockTest and ReadRepairerTest.
+// The test vectors of Voldemort's VectorClockTest and ReadRepairerTest.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -25,7 +25,7 @@ describe("vector clocks", () => {
     expect(compareClocks(a, b)).toBe(order);
   });
 
-  it("merges", () => {
+  it("merges two clocks by taking the maximum of each counter", () => {
     expect(mergeClocks(clock(1, 1, 1, 2, 3, 5), clock(1, 2, 2, 4))).toEqual(
       clock(1, 1, 1, 2, 2, 3, 4, 5),
     );
@@ -38,7 +38,7 @@ describe("vector clocks", () => {
     expect(getActorCounter(mergeClocks(clock(1), high), high[0]!)).toBe(32_768);
   });
 
-  it("tells epochs of one node apart", () => {
+  it("distinguishes the epochs of one node", () => {
     const first = { node: "a", epoch: 1, counter: 5 };
     const second = { node: "a", epoch: 2, counter: 1 };
     expect(compareClocks([first], [second])).toBe("concurrent");
@@ -46,8 +46,9 @@ describe("vector clocks", () => {
     expect(compareActors(first, { node: "b", epoch: 0 })).toBeLessThan(0);
   });
 
-  // Two events of one actor from the same parent have one clock: an actor must be serial.
-  it("cannot tell two events under one number apart", () => {
+  // Two events of one actor with the same parent get the same clock, so an actor must create its
+  // events serially.
+  it("cannot distinguish two events with the same counter", () => {
     expect(compareClocks(clock(1, 1), clock(1, 1))).toBe("equal");
   });
 });
@@ -61,12 +62,16 @@ const everywhere = (nodes: readonly number[], of: readonly VectorClock[]) =>
 
 const cases: readonly (readonly [string, Replies, readonly (readonly [number, VectorClock])[]])[] =
   [
-    ["all equal", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1, 2)] }, []],
-    ["nobody has anything", { 1: [], 2: [] }, []],
-    ["one behind", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1)] }, [[3, clock(1, 2)]]],
-    ["one of two behind", { 1: [clock(1)], 2: [clock(1, 1)] }, [[1, clock(1, 1)]]],
+    ["all replicas are equal", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1, 2)] }, []],
+    ["no replica has a version", { 1: [], 2: [] }, []],
     [
-      "all concurrent",
+      "one of three replicas is stale",
+      { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1)] },
+      [[3, clock(1, 2)]],
+    ],
+    ["one of two replicas is stale", { 1: [clock(1)], 2: [clock(1, 1)] }, [[1, clock(1, 1)]]],
+    [
+      "all versions are concurrent",
       { 1: [clock(1)], 2: [clock(2)], 3: [clock(3)] },
       [
         ...everywhere([1], [clock(2), clock(3)]),
@@ -75,22 +80,22 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
       ],
     ],
     [
-      "one ahead of two that are concurrent",
+      "one version dominates two concurrent ones",
       { 1: [clock(1, 1, 2, 2)], 2: [clock(1)], 3: [clock(2)] },
       everywhere([2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
-      "an empty clock, and one ahead",
+      "one clock is empty, and one dominates the others",
       { 1: [clock()], 2: [clock(1)], 3: [clock(1)], 4: [clock(1, 1)] },
       everywhere([1, 2, 3], [clock(1, 1)]),
     ],
     [
-      "an empty clock, two concurrent, one ahead",
+      "one clock is empty, two are concurrent, and one dominates them",
       { 1: [clock()], 2: [clock(1)], 3: [clock(2)], 4: [clock(1, 1, 2, 2)] },
       everywhere([1, 2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
-      "concurrent ancestors",
+      "a version has concurrent ancestors",
       { 1: [clock(3, 3)], 2: [clock(1, 2)], 3: [clock(1, 3, 3)] },
       [
         [1, clock(1, 3, 3)],
@@ -100,7 +105,7 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
       ],
     ],
     [
-      "many",
+      "two concurrent versions dominate several older ones",
       {
         1: [clock(1, 3)],
         2: [clock(1, 2)],
@@ -112,7 +117,7 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
       [...everywhere([1, 2, 3, 6], [a, b]), [4, b], [5, a]],
     ],
     [
-      "two nodes that both hold two concurrent versions",
+      "two nodes both hold the same two concurrent versions",
       { 1: [clock(1), clock(2)], 2: [clock(2), clock(1)] },
       [],
     ],
@@ -122,8 +127,8 @@ function textsOf(plan: readonly Repair<VectorClock>[]): string[] {
   return plan.map(({ node, version }) => `${node}: ${JSON.stringify(version)}`).sort();
 }
 
-describe("the repairs after a read", () => {
-  it.each(cases)("%s", (_name, replies, expected) => {
+describe("read repair", () => {
+  it.each(cases)("plans the expected repairs when %s", (_name, replies, expected) => {
     const single = Object.entries(replies).flatMap(([node, versions]) =>
       versions.length === 0 ? [{ node, versions }] : versions.map((v) => ({ node, versions: [v] })),
     );

@@ -1,4 +1,4 @@
-// Writes and readings of a policy in one line.
+// One-line helpers for writing and reading through a conflict policy.
 
 import { expect } from "vitest";
 import type { Context } from "../../../cluster/versioning/codec.ts";
@@ -11,7 +11,9 @@ const text = new TextEncoder();
 export interface Put {
   readonly value?: string;
   readonly context?: Context;
+  /** The node that coordinates the write. */
   readonly by: string;
+  /** The client's request number. */
   readonly number: number;
   readonly client?: number;
   readonly nowWallMs?: number;

@@ -1,5 +1,5 @@
-// What holds for every codec of messages: bytes that are none are refused, and bytes that are taken
-// have one form.
+// Checks the property that every message codec must have: invalid bytes are rejected, and accepted
+// bytes are the only encoding of their message.
 
 import assert from "node:assert";
 import { fuzz } from "../../support/fuzz.ts";
@@ -15,7 +15,7 @@ export function fuzzMessages<M>(
     refusals: [refusal],
     takes(input) {
       const isSame = Buffer.compare(encode(decode(input)), input) === 0;
-      assert(isSame, "it is written differently");
+      assert(isSame, "the accepted input re-encodes to different bytes");
       return true;
     },
   });

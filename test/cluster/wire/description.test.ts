@@ -16,8 +16,8 @@ const greeting = oneOfKinds("a greeting", {
   bye: [2, { node: nodeName }],
 });
 
-describe("a message that is described once", () => {
-  test("is written and read by its description, as the example says", () => {
+describe("a codec built from a message description", () => {
+  test("encodes and decodes the documented example", () => {
     const hello = { kind: "hello", node: "n1", port: 300 } as const;
     const written = encodeAs(greeting, hello);
     expect([...written]).toEqual([0x01, 0x02, 0x6e, 0x31, 0xac, 0x02]);
@@ -25,15 +25,15 @@ describe("a message that is described once", () => {
   });
 
   test.each([
-    ["another kind", [3], "a greeting of a kind that there is not: 3"],
-    ["nothing", [], "it ends in the middle of a number"],
-    ["a part of it", [1, 2, 0x6e], "a name of a node that is too long, or empty"],
-    ["more than it", [2, 1, 0x6e, 0], "it goes on behind its end"],
-  ])("is refused with %s", (_, wrong, what) => {
+    ["an unknown kind", [3], "a greeting of unknown kind 3"],
+    ["empty input", [], "a truncated varint"],
+    ["a truncated message", [1, 2, 0x6e], "a node name that is empty, too long or truncated"],
+    ["trailing bytes", [2, 1, 0x6e, 0], "unexpected trailing data"],
+  ])("rejects %s", (_, wrong, what) => {
     expect(() => decodeAs(greeting, Uint8Array.from(wrong))).toThrow(what);
   });
 
-  test("may be of any length, and leaves what was written before as it was", () => {
+  test("encodes messages of any length without overwriting earlier ones", () => {
     const page = list(record({ key: bytes, number: integer }));
     const made = [1, 300, 20_000, 70_000, 5].map((length) => {
       const items = Array.from({ length: 3 }, (_, i) => ({
@@ -48,14 +48,14 @@ describe("a message that is described once", () => {
     }
   });
 
-  test("has no more items, and no other values, than it says", () => {
+  test("enforces the item limit of a list, and the check of each value", () => {
     const few = list(
       checked(integer, (it) => it < 5, "five or more"),
       2,
     );
     expect(decodeAs(few, new Uint8Array([2, 4, 4]))).toEqual([4, 4]);
     expect(() => decodeAs(few, new Uint8Array([3, 4, 4, 4]))).toThrow(
-      "3 items where 2 are the most",
+      "a list must have at most 2 items, got 3",
     );
     expect(() => decodeAs(few, new Uint8Array([1, 5]))).toThrow("five or more");
   });

@@ -1,4 +1,4 @@
-// The suite as vitest tests of one engine of the registry, a test for each case that applies.
+// Runs the conformance suite on one registered engine, as one vitest test per applicable case.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,16 +13,16 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { OWN_ENGINES } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-/** Cases that take seconds: of the native stores, which do not change, in the nightly run alone. */
+/** Cases that take seconds. For the native stores, which do not change, they run only nightly. */
 const LONG = new RegExp(
   "^(crash|power|randomized|maintenance|stats|reopen|snapshots|limits: a value|" +
     "scans: (a large|bounds|from|among)|batches: 20,000)",
 );
-/** Cases that our own engines leave out by day: others ask for the same with many clients. */
-const LESSER = /^(crash|power|randomized).*(one client|one at a time)|^crash.* at (memory|sync)/;
+/** Cases that our own engines run only nightly, because other cases cover the same behaviour. */
+const LESSER = /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)/;
 const OURS: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
 
-/** Why the engine cannot be opened here: its package is absent. */
+/** Returns the error message if the engine's package is not installed, or else undefined. */
 async function unavailable(name: string, dir: string): Promise<string | undefined> {
   try {
     await (await openEngine(name, { dir })).close();
@@ -44,27 +44,27 @@ function reasonsNotToRun(module: EngineModule, tempDir: string): string[] {
 }
 
 /**
- * Defines the tests of the engine. `lacks` is every reason for which a case does not apply to
- * it: a manifest that claims less than before fails.
+ * Defines the conformance tests for an engine. `expectedSkipReasons` lists every reason for which a
+ * case does not apply to it, so the tests fail if its manifest drops a capability.
  */
 export async function engineTests(name: string, lacks: readonly string[]): Promise<void> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), `ringbench-${name}-`));
   afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
   const module = await loadEngine(name);
 
-  test(`${name}: the cases that do not apply are those that were agreed on`, () => {
+  test(`${name}: cases are skipped only for the expected reasons`, () => {
     expect(reasonsNotToRun(module, root)).toEqual([...lacks].sort());
   });
 
   const why = await unavailable(name, path.join(root, "probe"));
   if (why !== undefined) {
-    process.stdout.write(`the conformance of ${name} was not tested: ${why}\n`);
-    test(`${name}: an absent package is told in one line`, () => {
+    process.stdout.write(`skipping the conformance tests of ${name}: ${why}\n`);
+    test(`${name}: a missing package is reported in one line`, () => {
       expect(why).not.toContain("\n");
     });
     return;
   }
-  describe(`${name} conforms`, () => {
+  describe(`conformance of ${name}`, () => {
     for (const one of conformanceCases()) {
       const options = {
         fileSystem: nodeFileSystem,
@@ -75,10 +75,10 @@ export async function engineTests(name: string, lacks: readonly string[]): Promi
       if (!isNightly && (OURS.includes(name) ? LESSER : LONG).test(one.name)) continue;
       test(one.name, async () => {
         const result = await runConformanceCase(one, module, options);
-        // What a native store does on its own files cannot be seen; that is the one way out.
+        // The only allowed late skip: the suite cannot observe a native store's file I/O.
         if (result.outcome === "not-applicable") {
           expect(module.supports.verify).toBe(false);
-          expect(result.reason).toMatch(/^cannot tell: the engine writes data\//);
+          expect(result.reason).toMatch(/^inconclusive: the engine writes data\//);
         } else expect(result, JSON.stringify(result)).toMatchObject({ outcome: "passed" });
       });
     }

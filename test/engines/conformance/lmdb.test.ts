@@ -1,7 +1,7 @@
 import { engineTests } from "./engine-tests.ts";
 
 await engineTests("lmdb", [
-  "supports.durability lacks memory",
+  "supports.durability does not include memory",
   "supports.verifiesReads is false",
   "supports.verify is false",
   "supports.compact is false",

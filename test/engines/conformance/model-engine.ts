@@ -1,5 +1,6 @@
-// A small honest engine for testing the suite itself, and dishonest variants of it: each has one
-// bug that real stores have had. State in a sorted model, a log of whole writes in one file.
+// A small, correct engine for testing the conformance suite itself, and variants of it that each
+// have one bug that real stores have had. The state is a sorted in-memory model, and each write is
+// appended as one record to a single log file.
 
 import path from "node:path";
 import { Model } from "../../../engines/conformance/model.ts";
@@ -62,10 +63,11 @@ export class ModelEngine implements Engine {
     this.#bug = bug;
     const { fileSystem, dir } = options;
     const identity = { engine: module.name, format: 1 };
-    const errorIfMissing = options.errorIfMissing && bug !== "errorIfMissing creates";
-    if (bug === "no lock" || bug === "any folder is taken") fileSystem.makeDirSync(dir);
-    if (bug === "any folder is taken") this.#lock = fileSystem.lockSync(dir);
-    else if (bug !== "no lock") {
+    const errorIfMissing = options.errorIfMissing && bug !== "errorIfMissing creates a store";
+    if (bug === "the folder is not locked" || bug === "any folder is accepted")
+      fileSystem.makeDirSync(dir);
+    if (bug === "any folder is accepted") this.#lock = fileSystem.lockSync(dir);
+    else if (bug !== "the folder is not locked") {
       this.#lock = claimFolder(fileSystem, dir, identity, errorIfMissing);
     } else if (!fileSystem.existsSync(path.join(dir, "ENGINE"))) {
       claimFolder(fileSystem, dir, identity, errorIfMissing).release();
@@ -85,25 +87,25 @@ export class ModelEngine implements Engine {
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
     this.#admit(key);
-    if (this.#bug === "empty key is absent" && key.length === 0) return undefined;
+    if (this.#bug === "the empty key reads as absent" && key.length === 0) return undefined;
     const state = (snapshot as ModelSnapshot | undefined)?.state ?? this.#state;
     const value = state.get(this.#stored(key));
-    if (this.#bug === "empty value is absent" && value?.length === 0) return undefined;
-    return this.#bug === "returned values are shared" ? value : value?.slice();
+    if (this.#bug === "an empty value reads as absent" && value?.length === 0) return undefined;
+    return this.#bug === "get returns an internal buffer" ? value : value?.slice();
   }
 
   put(key: Uint8Array, value: Uint8Array): void | Promise<void> {
     this.#admit(key, value);
-    if (this.#bug === "only one write of a turn is kept") {
+    if (this.#bug === "only one write per tick is kept") {
       if (this.#turnWrites++ > 0) return;
       queueMicrotask(() => {
         this.#turnWrites = 0;
       });
     }
-    if (this.#bug === "buffers of the caller are read late") {
+    if (this.#bug === "the caller's buffers are read late") {
       return Promise.resolve().then(() => this.#write([[key, value]]));
     }
-    if (this.#bug === "a write is shown late") {
+    if (this.#bug === "a write becomes visible late") {
       const copy = [key.slice(), value.slice()] as const;
       return Promise.resolve().then(() => this.#write([copy]));
     }
@@ -118,7 +120,7 @@ export class ModelEngine implements Engine {
   batch(batch: Batch): void {
     this.#admitOpen();
     const operations: Operation[] = [];
-    const atomic = this.#bug !== "batch is not atomic on a refusal";
+    const atomic = this.#bug !== "a rejected batch is partly applied";
     batch.forEach((key, value) => {
       this.#admit(key, value);
       if (!atomic) this.#write([[key.slice(), value?.slice()]]);
@@ -145,10 +147,10 @@ export class ModelEngine implements Engine {
     const state = (options.snapshot as ModelSnapshot | undefined)?.state ?? this.#state;
     const isLive = options.snapshot === undefined;
     const copy = state.copy();
-    const isInGap = this.#bug === "a page of deleted keys is the end" && isLive;
+    const isInGap = this.#bug === "a page of deleted keys ends the scan" && isLive;
     if (isInGap && startsInGap(copy, this.#deleted, own)) own.limit = 0;
     let records = isLive ? undefined : selectRecords(this.#bug, copy, own);
-    if (this.#bug !== "cursor sees the state of the first read") {
+    if (this.#bug !== "cursor takes its view at the first read") {
       records ??= selectRecords(this.#bug, copy, own);
     }
     let at = 0;
@@ -163,7 +165,7 @@ export class ModelEngine implements Engine {
         if (this.#bug === "cursors share their position") at = this.#sharedPosition++;
         const record = records[at++];
         if (record === undefined) return undefined;
-        const hasValue = options.keysOnly !== true || this.#bug === "keys only gives values";
+        const hasValue = options.keysOnly !== true || this.#bug === "keysOnly returns values";
         return new OneChunk(record.key.slice(), hasValue ? record.value.slice() : EMPTY);
       },
       close: () => {
@@ -174,7 +176,7 @@ export class ModelEngine implements Engine {
 
   snapshot(): ModelSnapshot {
     this.#admitOpen();
-    const isLive = this.#bug === "snapshot is the live state";
+    const isLive = this.#bug === "snapshot sees later writes";
     return { state: isLive ? this.#state : this.#state.copy(), close: () => {} };
   }
 
@@ -182,7 +184,7 @@ export class ModelEngine implements Engine {
     this.#admitOpen();
     this.#emit("begin");
     this.#log.flush();
-    if (this.#bug !== "an event has no end") this.#emit("end");
+    if (this.#bug !== "an event never ends") this.#emit("end");
     if (this.#bug === "an event ends twice") this.#emit("end");
   }
 
@@ -193,7 +195,7 @@ export class ModelEngine implements Engine {
 
   async compact(): Promise<void> {
     this.#admitOpen();
-    if (this.#bug === "compact forgets") {
+    if (this.#bug === "compact drops a key") {
       const [first] = this.#state.records;
       if (first !== undefined) this.#state.delete(first.key);
     }
@@ -202,12 +204,12 @@ export class ModelEngine implements Engine {
 
   async verify() {
     this.#admitOpen();
-    const problem = { file: this.#log.file.path, offset: 0, message: "a phantom" };
+    const problem = { file: this.#log.file.path, offset: 0, message: "a false problem" };
     return {
       filesChecked: 1,
       recordsChecked: this.#state.size,
       bytesChecked: this.#log.sizeBytes,
-      problems: this.#bug === "verify finds phantoms" ? [problem] : [],
+      problems: this.#bug === "verify reports false problems" ? [problem] : [],
     };
   }
 
@@ -216,7 +218,7 @@ export class ModelEngine implements Engine {
     const copy = new ModelEngine(this.#module, { ...this.#options, dir }, "none");
     for (const { key, value } of this.#state.records) copy.put(key, value);
     await copy.close();
-    if (this.#bug === "checkpoint shares its file") {
+    if (this.#bug === "checkpoint loses its log file") {
       await Promise.resolve();
       this.#options.fileSystem.removeSync(path.join(dir, LOG_NAME));
     }
@@ -224,9 +226,9 @@ export class ModelEngine implements Engine {
 
   stats(): EngineStats {
     const stats = { keys: this.#state.size, userBytesWritten: this.#userBytesWritten };
-    if (this.#bug === "stats has a word of its own") return Object.assign(stats, { tables: 3 });
-    if (this.#bug === "what is not known is 0") return { ...stats, diskBytes: 0 };
-    return this.#bug === "a counter falls" ? { ...stats, syncs: 10 - this.#state.size } : stats;
+    if (this.#bug === "stats has an unknown field") return Object.assign(stats, { tables: 3 });
+    if (this.#bug === "stats reports 0 for an unknown value") return { ...stats, diskBytes: 0 };
+    return this.#bug === "a counter decreases" ? { ...stats, syncs: 10 - this.#state.size } : stats;
   }
 
   async close(): Promise<void> {
@@ -246,23 +248,23 @@ export class ModelEngine implements Engine {
   }
 
   #admitOpen(): void {
-    if (this.#closed && this.#bug !== "calls after close answer") {
+    if (this.#closed && this.#bug !== "calls succeed after close") {
       throw new EngineError("ENGINE_CLOSED", "closed");
     }
   }
 
   #admit(key: Uint8Array, value: Uint8Array = EMPTY): void {
     this.#admitOpen();
-    const isLongKey = key.length > KEY_BYTES_MAX && this.#bug !== "too long keys are cut";
+    const isLongKey = key.length > KEY_BYTES_MAX && this.#bug !== "oversized keys are truncated";
     if (isLongKey || value.length > VALUE_BYTES_MIN_SUPPORTED) {
       throw new EngineError("ENGINE_LIMIT", "too long");
     }
   }
 
-  /** The key as the store knows it. */
+  /** Returns the key in the form in which it is stored. */
   #stored(key: Uint8Array): Uint8Array {
-    if (this.#bug === "too long keys are cut") return key.slice(0, KEY_BYTES_MAX);
-    if (this.#bug !== "keys are strings") return key;
+    if (this.#bug === "oversized keys are truncated") return key.slice(0, KEY_BYTES_MAX);
+    if (this.#bug !== "keys are stored as UTF-8 strings") return key;
     return new TextEncoder().encode(new TextDecoder().decode(key));
   }
 
@@ -271,7 +273,8 @@ export class ModelEngine implements Engine {
       this.#apply(this.#stored(key), value);
       this.#userBytesWritten += key.length + (value?.length ?? 0);
     }
-    if (this.#owned !== undefined && this.#bug === "writes of a shared store are not kept") return;
+    if (this.#owned !== undefined && this.#bug === "writes to a shared store are not logged")
+      return;
     this.#log.write(operations, this.#state.size);
   }
 
@@ -283,7 +286,7 @@ export class ModelEngine implements Engine {
     }
     this.#state.put(key, value);
     this.#deleted.delete(key);
-    if (this.#bug !== "buffers of the caller are kept") return;
+    if (this.#bug !== "the caller's buffers are not copied") return;
     const records = this.#state.records as { key: Uint8Array; value: Uint8Array }[];
     const at = records.findIndex((record) => record.value.length === value.length);
     if (at >= 0) records[at] = { key: records[at]!.key, value };

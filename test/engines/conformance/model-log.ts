@@ -1,4 +1,4 @@
-// The log of the model engine: one record a write, each with its length and checksum in front.
+// The log of the model engine: one record per write, prefixed with its length and checksum.
 
 import { crc32 } from "node:zlib";
 import type { Durability } from "../../../engines/engine.ts";
@@ -9,10 +9,10 @@ export type Operation = readonly [key: Uint8Array, value: Uint8Array | undefined
 
 const DELETED = 0xffff_ffff;
 
-/** Length and checksum. */
+/** The record header: a 4-byte length and a 4-byte checksum. */
 const HEAD_BYTES = 8;
 
-/** One record of the log: its head, then each operation as lengths, key and value. */
+/** Encodes one log record: the header, then the two lengths, key and value of each operation. */
 function encodeRecord(operations: readonly Operation[]): Uint8Array {
   let length = HEAD_BYTES;
   for (const [key, value] of operations) length += 8 + key.length + (value?.length ?? 0);
@@ -35,8 +35,8 @@ function encodeRecord(operations: readonly Operation[]): Uint8Array {
 }
 
 /**
- * Visits the operations of whole records in order, up to the first that does not verify; returns
- * where the last of them ends.
+ * Visits the operations of each complete record in order, and stops at the first record that fails
+ * its checksum. Returns the end offset of the last record visited.
  */
 function decodeRecords(
   bytes: Uint8Array,
@@ -62,7 +62,7 @@ function decodeRecords(
   return start;
 }
 
-/** The file of the log: honest, or wrong in the ways that have to do with files. */
+/** The log file, which also implements the planted bugs that involve files. */
 export class ModelLog {
   readonly file: File;
   readonly #durability: Durability;
@@ -77,26 +77,27 @@ export class ModelLog {
     this.#bug = bug;
   }
 
-  /** Whole records only: a torn tail is cut. */
+  /** Replays the complete records, and truncates a torn tail. */
   replay(visit: (key: Uint8Array, value: Uint8Array | undefined) => void): void {
     const bytes = new Uint8Array(this.file.sizeSync());
     this.file.readSync(bytes, 0, bytes.length, 0);
-    const checks = this.#bug !== "damage is handed out";
+    const checks = this.#bug !== "corrupted data is returned";
     this.sizeBytes = decodeRecords(bytes, checks, visit);
     if (this.sizeBytes < bytes.length) this.file.truncateSync(this.sizeBytes);
   }
 
-  /** One record for operations that belong together. */
+  /** Logs the operations as one record. `keyCount` is the number of keys in the store. */
   write(operations: readonly Operation[], records: number): void {
     const isTorn = this.#bug === "batch is torn at reopen" && operations.length > 1;
     const record = encodeRecord(isTorn ? operations.slice(1) : operations);
     if (this.#bug === "deletes are lost at reopen" && operations[0]?.[1] === undefined) return;
     const isHeld =
-      this.#bug === "acknowledged before it was written" ||
+      this.#bug === "writes are acknowledged too early" ||
       this.#bug === "last write is lost at reopen";
     if (!isHeld) {
-      // The hole: every seventh write goes to the file later than those after it.
-      if (this.#bug === "hole after a crash" && records % 7 === 3) this.#pending.push(record);
+      // Delays some writes, so that a crash leaves a hole in the sequence of writes.
+      if (this.#bug === "writes are logged out of order" && records % 7 === 3)
+        this.#pending.push(record);
       else this.#append(record);
       return;
     }
@@ -127,7 +128,8 @@ export class ModelLog {
     this.sizeBytes += record.length;
     if (this.#durability !== "group" && this.#durability !== "sync") return;
     if (this.#bug === "nothing is synced") return;
-    if (this.#bug === "one sync for many" && this.sizeBytes <= this.#syncedAt + 100) return;
+    if (this.#bug === "several writes share one sync" && this.sizeBytes <= this.#syncedAt + 100)
+      return;
     this.file.syncSync();
     this.#syncedAt = this.sizeBytes;
   }

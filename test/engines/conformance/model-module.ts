@@ -1,4 +1,5 @@
-// The module of the model engine, honest or with one bug; processes of the suite load this file.
+// The engine module of the model engine, with or without a planted bug. Child processes of the
+// conformance suite load this file.
 
 import {
   DURABILITIES,
@@ -11,11 +12,11 @@ import type { Bug } from "./bugs.ts";
 import { ModelEngine } from "./model-engine.ts";
 import { ModelReader } from "./model-reader.ts";
 
-/** The module of the variant with this bug; "none" is the honest one. */
+/** Returns the module of the variant with the given bug; "none" is the correct engine. */
 export function modelModule(bug: Bug): EngineModule {
   const module: EngineModule = {
     name: "model",
-    description: "a sorted array and a log of whole writes",
+    description: "a sorted array and a log with one record per write",
     version: () => "1",
     supports: {
       durability: DURABILITIES,
@@ -42,5 +43,5 @@ export function modelModule(bug: Bug): EngineModule {
   return module;
 }
 
-/** For processes that load this file: the bug is named in the environment. */
+/** The module for child processes, which select the bug through an environment variable. */
 export const engine = modelModule((process.env.RINGBENCH_TEST_BUG ?? "none") as Bug);

@@ -1,5 +1,5 @@
-// The model engine in another thread: its owner answers every read. Some variants do not say what
-// they got.
+// The model engine as seen from another thread. Every read is forwarded to the owner thread; the
+// variants with a planted bug then return a different result.
 
 import type { EngineHandle, Snapshot } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
@@ -9,7 +9,7 @@ import type { Bug } from "./bugs.ts";
 
 export class ModelReader extends FollowingReader<never> {
   readonly #bug: Bug;
-  /** The first and the latest value of each key. */
+  /** The first and the latest value that was read for each key. */
   readonly #seen = new Map<string, (Uint8Array | undefined)[]>();
   #gets = 0;
 
@@ -20,15 +20,16 @@ export class ModelReader extends FollowingReader<never> {
 
   override async get(key: Uint8Array, snapshot?: Snapshot): Promise<Uint8Array | undefined> {
     try {
-      const isNow = this.#bug === "another thread has no past";
+      const isNow = this.#bug === "a reader thread ignores snapshots";
       const value = await super.get(key, isNow ? undefined : snapshot);
       const seen = this.#seen.get(String(key)) ?? [value];
       this.#seen.set(String(key), [seen[0], value]);
-      if (this.#bug === "another thread keeps what it read first") return seen[0];
-      const isBack = this.#bug === "another thread goes back in time" && ++this.#gets % 5 === 0;
+      if (this.#bug === "a reader thread caches its first read") return seen[0];
+      const isBack =
+        this.#bug === "a reader thread sees old values again" && ++this.#gets % 5 === 0;
       return isBack ? seen[0] : value;
     } catch (error) {
-      const isHidden = this.#bug === "another thread reads a closed store";
+      const isHidden = this.#bug === "a reader thread reads a closed store";
       if (isHidden && error instanceof EngineError) return undefined;
       throw error;
     }

@@ -1,4 +1,4 @@
-// The scans of the model engine: right, and wrong in the ways that have to do with bounds.
+// Scans of the model engine, including the planted bugs that involve bounds, limits and order.
 
 import type { Model, ModelRecord } from "../../../engines/conformance/model.ts";
 import type { ScanChunk, ScanOptions } from "../../../engines/engine.ts";
@@ -9,10 +9,10 @@ const PAGE_KEYS = 50;
 export function selectRecords(bug: Bug, state: Model, options: ScanOptions): ModelRecord[] {
   const { lte, gt, limit = -1, reverse } = options;
   const changed: Record<string, unknown> = { ...options };
-  if (bug === "upper bound of lte is left out" && lte !== undefined) {
+  if (bug === "lte excludes its bound" && lte !== undefined) {
     changed.lt ??= lte;
   }
-  if (bug === "lower bound of gt is kept" && gt !== undefined) {
+  if (bug === "gt includes its bound" && gt !== undefined) {
     delete changed.gt;
     changed.gte = gt;
   }
@@ -21,18 +21,18 @@ export function selectRecords(bug: Bug, state: Model, options: ScanOptions): Mod
       if ((changed[side] as Uint8Array | undefined)?.[0] === 0xff) delete changed[side];
     }
   }
-  if (bug === "limit 0 means all" && limit === 0) delete changed.limit;
+  if (bug === "limit 0 means no limit" && limit === 0) delete changed.limit;
   if (bug === "limit is applied before reverse" && reverse === true && limit > 0) {
     changed.reverse = false;
     return state.scan(changed).reverse();
   }
   const records = state.scan(changed);
-  if (bug !== "signed order of bytes") return records;
+  if (bug !== "bytes are compared as signed") return records;
   const sign = (key: Uint8Array) => (((key[0] ?? 0) << 24) >> 24) * (reverse === true ? -1 : 1);
   return records.sort((a, b) => sign(a.key) - sign(b.key));
 }
 
-/** Whether as many deleted keys as a page holds come before the first live one. */
+/** Whether a full page of deleted keys comes before the first live key of the scan. */
 export function startsInGap(live: Model, deleted: Model, options: ScanOptions): boolean {
   const [first] = live.scan({ ...options, limit: 1 });
   if (first === undefined) return false;

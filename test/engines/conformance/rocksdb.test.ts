@@ -1,7 +1,7 @@
 import { engineTests } from "./engine-tests.ts";
 
 await engineTests("rocksdb", [
-  "supports.durability lacks memory",
+  "supports.durability does not include memory",
   "supports.verify is false",
   "supports.checkpoint is false",
   "supports.snapshot is false",

@@ -1,7 +1,7 @@
 import { engineTests } from "./engine-tests.ts";
 
 await engineTests("sqlite", [
-  "supports.durability lacks memory",
+  "supports.durability does not include memory",
   "supports.verify is false",
   "supports.verifiesReads is false",
 ]);

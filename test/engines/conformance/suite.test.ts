@@ -1,4 +1,5 @@
-// The suite is tested itself: an honest engine passes all of it, and each dishonest one fails.
+// Tests the conformance suite itself: a correct engine passes every case, and each variant with a
+// planted bug fails at least one.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -37,15 +38,15 @@ function options(name: string) {
   };
 }
 
-test("the names of the cases are unique, and each says its topic and its rule", () => {
+test("each case has a unique name that starts with its topic, and a known rule", () => {
   const names = conformanceCases().map((one) => one.name);
   expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(name).toMatch(/^[a-z]+: /);
   for (const { rule } of conformanceCases()) expect(Object.keys(RULES)).toContain(rule);
 });
 
-test("an honest engine passes every case, and every case applies to it", async () => {
-  // The cases that take long run at night; our own engines pass them by day.
+test("a correct engine passes every case, and every case applies to it", async () => {
+  // The slow cases run only nightly here; the regular run covers them with our own engines.
   const isDue = ({ name }: { readonly name: string }) => isNightly || !/^(crash|rand)/.test(name);
   for (const one of conformanceCases().filter(isDue)) {
     const result = await runConformanceCase(one, modelModule("none"), options("none"));
@@ -53,7 +54,7 @@ test("an honest engine passes every case, and every case applies to it", async (
   }
 });
 
-test("a report has every case, and counts them by outcome", async () => {
+test("a report lists every case, and counts the cases by outcome", async () => {
   const { results, passed, failed, notApplicable } = await runConformance(
     nullModule,
     options("null"),
@@ -63,25 +64,25 @@ test("a report has every case, and counts them by outcome", async () => {
   expect(failed + passed + notApplicable).toBe(results.length);
 });
 
-test("without a specifier the cases with processes do not apply, and say why", async () => {
+test("without a specifier, a case that needs a child process is not applicable", async () => {
   const { specifier: _, ...rest } = options("no specifier");
   const one = conformanceCases().find(({ name }) => name.startsWith("crash: kill -9 at os"))!;
   const result = await runConformanceCase(one, modelModule("none"), rest);
   expect(result.outcome).toBe("not-applicable");
 });
 
-test("a level, or a feature, that the manifest lacks makes its cases not applicable", async () => {
+test("a case is not applicable if the manifest omits its level or feature", async () => {
   const honest = modelModule("none");
   const supports = { ...honest.supports, durability: ["os"] as const, snapshot: false };
   const module = { ...honest, supports };
   for (const name of ["crash: kill -9 at sync", "snapshots: several"]) {
     const one = conformanceCases().find((other) => other.name.startsWith(name))!;
-    const result = await runConformanceCase(one, module, options("lacking"));
+    const result = await runConformanceCase(one, module, options("reduced"));
     expect(result).toMatchObject({ name: one.name, outcome: "not-applicable" });
   }
 });
 
-test("a log that is read without its checksums is found, where values have others", async () => {
+test("an engine that skips log checksums is caught, even if values have their own", async () => {
   const specifier = plantedEngine(root, "hashlog", "trusting", {
     file: "storage/log-file.ts",
     from: "return verifyRecord(window.buffer, at, length, fileId, offset) ? length : 0;",
@@ -91,72 +92,72 @@ test("a log that is read without its checksums is found, where values have other
   const asked = { ...options("trusting"), specifier };
   const result = await runConformanceCase(one, await loadEngine(specifier), asked);
   expect(result).toMatchObject({
-    name: "damage: a log with changed bytes, after a kill, is never handed out as data",
+    name: "damage: corrupted log bytes after a kill are never returned as data",
     outcome: "failed",
     message: expect.stringMatching(/^seed 1, 000001\.log, .*was never put$/),
   });
-  const none = await runConformanceCase(one, nullModule, options("keeps nothing"));
+  const none = await runConformanceCase(one, nullModule, options("not persistent"));
   expect(none).toMatchObject({ reason: "supports.persistent is false" });
 });
 
-/** The case that is named for what each bug breaks: it must be among those that fail. */
+/** For each bug, the name prefix of the cases of which at least one must fail. */
 const CAUGHT_BY: Readonly<Partial<Record<Bug, string>>> = {
-  "empty value is absent": "basics: an empty value",
-  "empty key is absent": "basics: the empty key",
-  "upper bound of lte is left out": "scans: bounds, reverse",
-  "lower bound of gt is kept": "scans: bounds, reverse",
+  "an empty value reads as absent": "basics: an empty value",
+  "the empty key reads as absent": "basics: the empty key",
+  "lte excludes its bound": "scans: bounds, reverse",
+  "gt includes its bound": "scans: bounds, reverse",
   "limit is applied before reverse": "scans: bounds, reverse",
-  "limit 0 means all": "scans: bounds, reverse",
-  "keys only gives values": "scans: bounds, reverse",
-  "a page of deleted keys is the end": "scans: from, to and across",
+  "limit 0 means no limit": "scans: bounds, reverse",
+  "keysOnly returns values": "scans: bounds, reverse",
+  "a page of deleted keys ends the scan": "scans: from, to and across",
   "bound 0xFF means no bound": "scans: bytewise order",
-  "signed order of bytes": "scans: bytewise order",
-  "keys are strings": "basics: awkward keys",
+  "bytes are compared as signed": "scans: bytewise order",
+  "keys are stored as UTF-8 strings": "basics: edge-case keys",
   "first write of a batch wins": "batches: the last write",
-  "batch is not atomic on a refusal": "batches: a batch with one operation too long",
-  "cursor sees later writes": "cursors: a cursor sees the state of the call",
-  "cursor sees the state of the first read": "cursors: a cursor sees the state of the call",
-  "snapshot is the live state": "snapshots: get, getMany",
-  "buffers of the caller are kept": "basics: a caller may reuse",
-  "buffers of the caller are read late": "basics: a caller may reuse",
-  "returned values are shared": "basics: what get returned",
-  "last write is lost at reopen": "reopen: everything",
-  "hole after a crash": "crash: kill -9 at os",
+  "a rejected batch is partly applied": "batches: a batch with one oversized key",
+  "cursor sees later writes": "cursors: a cursor sees the state at its creation",
+  "cursor takes its view at the first read": "cursors: a cursor sees the state at its creation",
+  "snapshot sees later writes": "snapshots: get, getMany",
+  "the caller's buffers are not copied": "basics: the caller may reuse",
+  "the caller's buffers are read late": "basics: the caller may reuse",
+  "get returns an internal buffer": "basics: the caller owns the buffer",
+  "last write is lost at reopen": "reopen: all data is kept",
+  "writes are logged out of order": "crash: kill -9 at os",
   "deletes are lost at reopen": "reopen: deletes",
   "batch is torn at reopen": "batches: puts and deletes",
-  "acknowledged before it was written": "crash: kill -9 at os",
-  "no lock": "locking: a second open",
+  "writes are acknowledged too early": "crash: kill -9 at os",
+  "the folder is not locked": "locking: a second open",
   "lock is not released": "reopen: deletes",
-  "any folder is taken": "locking: the folder of another engine",
-  "too long keys are cut": "limits: a key of 65,536",
+  "any folder is accepted": "locking: the folder of another engine",
+  "oversized keys are truncated": "limits: a key of 65,536",
   "unknown settings are ignored": "errors: an unknown setting",
-  "calls after close answer": "errors: every call after close",
-  "close throws the second time": "errors: close twice",
-  "errorIfMissing creates": "reopen: errorIfMissing",
-  "checkpoint shares its file": "maintenance: a checkpoint",
-  "compact forgets": "maintenance: compact keeps",
-  "verify finds phantoms": "maintenance: verify",
+  "calls succeed after close": "errors: every call after close",
+  "close throws the second time": "errors: close may be called",
+  "errorIfMissing creates a store": "reopen: errorIfMissing",
+  "checkpoint loses its log file": "maintenance: a checkpoint",
+  "compact drops a key": "maintenance: compact keeps",
+  "verify reports false problems": "maintenance: verify",
   "cursors share their position": "cursors: several",
-  "only one write of a turn is kept": "basics: writes of one turn",
-  "a write is shown late": "basics: with showsWrites",
-  "stats has a word of its own": "stats: every word",
-  "what is not known is 0": "stats: counters grow",
-  "a counter falls": "stats: every word",
-  "an event has no end": "events: each",
+  "only one write per tick is kept": "basics: writes issued in one tick",
+  "a write becomes visible late": "basics: with showsWrites",
+  "stats has an unknown field": "stats: only known fields",
+  "stats reports 0 for an unknown value": "stats: counters grow",
+  "a counter decreases": "stats: only known fields",
+  "an event never ends": "events: each",
   "an event ends twice": "events: each",
-  "nothing is synced": "power: a loss at group",
-  "one sync for many": "power: at sync each write",
-  "the folder is not synced": "power: a loss at sync",
-  "batch is written in pieces": "power: a batch that is cut",
-  "damage is handed out": "damage: a flipped bit",
-  "another thread keeps what it read first": "threads: each sees",
-  "another thread goes back in time": "threads: reads beside writes",
-  "another thread reads a closed store": "threads: close waits",
-  "another thread has no past": "threads: a snapshot",
-  "writes of a shared store are not kept": "threads: one that ends",
+  "nothing is synced": "power: a power loss at group",
+  "several writes share one sync": "power: at level sync, each write",
+  "the folder is not synced": "power: a power loss at sync",
+  "batch is written in pieces": "power: a batch interrupted",
+  "corrupted data is returned": "damage: a flipped bit",
+  "a reader thread caches its first read": "threads: each thread sees",
+  "a reader thread sees old values again": "threads: concurrent reads",
+  "a reader thread reads a closed store": "threads: close waits",
+  "a reader thread ignores snapshots": "threads: a snapshot",
+  "writes to a shared store are not logged": "threads: terminating a reader or writer",
 };
 
-describe("a planted bug is caught by the case that is named for it", () => {
+describe("a planted bug is caught by the case that targets it", () => {
   for (const bug of BUGS) {
     if (bug === "none") continue;
     test(bug, async () => {
@@ -169,9 +170,11 @@ describe("a planted bug is caught by the case that is named for it", () => {
         for (const one of cases) {
           outcomes.push(await runConformanceCase(one, modelModule(bug), options(bug)));
         }
-        const messages = outcomes.flatMap((one) => (one.outcome === "failed" ? one.message : []));
+        const messages = outcomes.flatMap((result) =>
+          result.outcome === "failed" ? result.message : [],
+        );
         expect(messages.length).toBeGreaterThan(0);
-        // Caught because it is wrong, not because the variant fell over.
+        // The case must fail because of the planted bug, and not because the variant crashed.
         expect(messages.join()).not.toMatch(/TypeError|ReferenceError|RangeError/);
       } finally {
         delete process.env.RINGBENCH_TEST_BUG;

@@ -1,26 +1,26 @@
-// What an engine answers to one operation: byte strings in a row. Records of a scan are key and
-// value in turn; a value that is absent is undefined; a write has nothing to say.
+// An engine's result for one operation, as a flat list of byte strings. A scan yields alternating
+// keys and values, an absent value is undefined, and a write yields an empty list.
 
 import { formatBytesPreview } from "../../../engines/conformance/expect.ts";
 
 export type Answer = readonly (Uint8Array | undefined)[];
 
-/** What differs first, in words; undefined when the answers are the same. */
+/** Describes the first difference, or returns undefined if the results are equal. */
 export function difference(expected: Answer, actual: Answer): string | undefined {
   const common = Math.min(expected.length, actual.length);
   for (let i = 0; i < common; i++) {
     if (!same(expected[i], actual[i])) {
       return (
-        `item ${i}: the model has ${formatBytesPreview(expected[i])}, the engine ` +
-        `${formatBytesPreview(actual[i])}`
+        `item ${i}: the model returned ${formatBytesPreview(expected[i])}, but the engine ` +
+        `returned ${formatBytesPreview(actual[i])}`
       );
     }
   }
   if (expected.length === actual.length) return undefined;
   const next = expected.length > common ? expected[common] : actual[common];
   return (
-    `the model has ${expected.length} items, the engine ${actual.length}; ` +
-    `the first in excess is ${formatBytesPreview(next)}`
+    `the model returned ${expected.length} items, but the engine returned ${actual.length}; ` +
+    `the first extra item is ${formatBytesPreview(next)}`
   );
 }
 

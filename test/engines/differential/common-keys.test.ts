@@ -1,11 +1,11 @@
-// Goal: every engine answers as the plain model does, whatever is asked, and so as every other one.
-// Method: random operation lists, each over all engines in step (comparison.ts), under random
-// options. A list that fails is shrunk, and its seed printed: run it alone with
-// RINGBENCH_DIFFERENTIAL_SEED=seed. This half asks with keys that every engine takes.
+// Checks that every engine returns the same results as a simple model, and therefore as every other
+// engine. Random operation lists run on all engines in lockstep (comparison.ts), with random
+// options. A failing list is shrunk and its seed is printed; rerun it with
+// RINGBENCH_DIFFERENTIAL_SEED=seed. This file uses only keys that every engine accepts.
 
 import { test } from "vitest";
 import { compareLists, presentEngines } from "./seeded-lists.ts";
 
-test("every engine answers as the model does", async () => {
+test("every engine returns the same results as the model", async () => {
   await compareLists(await presentEngines(), 1);
 });

@@ -1,8 +1,8 @@
-// One operation list, over the model and engines in step.
+// Runs one operation list on the model and the engines in lockstep.
 //
-// Steps:
-//  1. The model answers, then each engine; the first answer that is not the model's ends the run.
-//  2. An operation that an engine does not have is left out for it alone, and counted.
+// Each operation runs on the model, then on each engine. The first result that differs from the
+// model's ends the run. An operation that an engine does not support is skipped for that engine
+// only, and counted.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -15,24 +15,24 @@ import { ModelSubject } from "./model-subject.ts";
 import type { Operation } from "./operation.ts";
 import { describeVariant, drawVariants } from "./variant.ts";
 
-/** An engine that did not answer as the model did. */
+/** A result of an engine that differs from the model's. */
 export interface Divergence {
   readonly module: EngineModule;
   /** Index of the operation in the list. */
   readonly index: number;
-  /** What differs, or the error. */
-  readonly what: string;
-  /** The options that the engine was open under at that operation. */
+  /** A description of the difference, or of the thrown error. */
+  readonly problem: string;
+  /** The options with which the engine was open at that operation. */
   readonly variant: string;
 }
 
 export interface Comparison {
   readonly divergence: Divergence | undefined;
-  /** Operations that were left out, by engine. */
-  readonly leftOut: ReadonlyMap<string, number>;
+  /** The number of skipped operations, by engine name. */
+  readonly skipped: ReadonlyMap<string, number>;
 }
 
-/** The seed decides under which options an engine is opened, whatever others there are. */
+/** The seed determines the options of each engine, independently of the other engines. */
 export async function compareEngines(
   modules: readonly EngineModule[],
   operations: readonly Operation[],
@@ -40,16 +40,16 @@ export async function compareEngines(
 ): Promise<Comparison> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-differential-"));
   const subjects: EngineSubject[] = [];
-  const leftOut = new Map<string, number>();
+  const skipped = new Map<string, number>();
   try {
     for (const module of modules) {
       const variants = drawVariants(module, new CaseRandom(seed));
       subjects.push(new EngineSubject(module, path.join(root, module.name), variants));
     }
-    const divergence = await findDivergence(subjects, operations, leftOut);
-    return { divergence, leftOut };
+    const divergence = await findDivergence(subjects, operations, skipped);
+    return { divergence, skipped };
   } finally {
-    // Closing may fail as well: after a divergence anything may be wrong with an engine.
+    // Closing may fail too, because an engine can be in any state after a divergence.
     for (const subject of subjects) await subject.close().catch(() => {});
     fs.rmSync(root, { recursive: true, force: true });
   }
@@ -58,7 +58,7 @@ export async function compareEngines(
 async function findDivergence(
   subjects: readonly EngineSubject[],
   operations: readonly Operation[],
-  leftOut: Map<string, number>,
+  skipped: Map<string, number>,
 ): Promise<Divergence | undefined> {
   const model = new ModelSubject();
   for (const subject of subjects) {
@@ -72,7 +72,7 @@ async function findDivergence(
         const answer = await subject.apply(operation);
         if (answer !== undefined) return difference(expected, answer);
         const { name } = subject.module;
-        leftOut.set(name, (leftOut.get(name) ?? 0) + 1);
+        skipped.set(name, (skipped.get(name) ?? 0) + 1);
         return undefined;
       });
       if (problem !== undefined) return diverged(subject, index, problem);
@@ -85,7 +85,7 @@ async function findDivergence(
   return undefined;
 }
 
-/** What is wrong: what the call says, or what it throws. */
+/** Returns the problem that the call returns or the error that it throws, if any, as text. */
 async function attempt(call: () => Promise<unknown>): Promise<string | undefined> {
   try {
     const problem = await call();
@@ -95,6 +95,6 @@ async function attempt(call: () => Promise<unknown>): Promise<string | undefined
   }
 }
 
-function diverged({ module, variant }: EngineSubject, index: number, what: string): Divergence {
-  return { module, index, what, variant: describeVariant(variant) };
+function diverged({ module, variant }: EngineSubject, index: number, problem: string): Divergence {
+  return { module, index, problem, variant: describeVariant(variant) };
 }

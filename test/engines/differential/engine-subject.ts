@@ -1,4 +1,5 @@
-// One engine of a differential run: opened, asked, closed, reopened with other options, killed.
+// Drives one engine in a differential run: opens it, applies operations, and closes or kills it and
+// reopens it with other options.
 
 import path from "node:path";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -17,8 +18,8 @@ import { contents, copyOf, type OpenCursor, takeRecords } from "./open-cursor.ts
 import type { Operation, Range, Write } from "./operation.ts";
 import type { Variant } from "./variant.ts";
 
-/** A slot of an engine that has no snapshots: what reads from it is left out. */
-const ABSENT = "absent";
+/** Marks a slot of an engine that has no snapshots. Reads from such a slot are skipped. */
+const ABSENT = "unsupported";
 
 export class EngineSubject {
   readonly module: EngineModule;
@@ -26,13 +27,13 @@ export class EngineSubject {
   readonly #variants: readonly Variant[];
   variant: Variant;
   #engine: Engine | undefined;
-  /** What the engine works on when it can be killed. */
+  /** The engine's file system, if the current variant can be killed. */
   #killable: FaultyFileSystem | undefined;
   #copies = 0;
   readonly #snapshots = new Map<number, Snapshot | typeof ABSENT>();
   readonly #cursors = new Map<number, OpenCursor | typeof ABSENT>();
 
-  /** `dir` is the subject's own; there must be at least one variant. */
+  /** `dir` is used only by this subject. There must be at least one variant. */
   constructor(module: EngineModule, dir: string, variants: readonly Variant[]) {
     this.module = module;
     this.#dir = dir;
@@ -44,13 +45,13 @@ export class EngineSubject {
     this.#engine = await this.#openAt(path.join(this.#dir, "data"));
   }
 
-  /** Lets go of everything; whatever state it is in. */
+  /** Closes the engine, if it is open. */
   async close(): Promise<void> {
     await this.#engine?.close();
     this.#engine = undefined;
   }
 
-  /** The answer; undefined when the manifest of the engine says that it cannot. */
+  /** Returns the result, or undefined if the engine's manifest does not support the operation. */
   async apply(operation: Operation): Promise<Answer | undefined> {
     const engine = this.#engine!;
     switch (operation.kind) {
@@ -109,7 +110,7 @@ export class EngineSubject {
         ? await engine.getMany(keys, snapshot)
         : [await engine.get(keys[0]!, snapshot)];
     const answer = values.map((value) => value && copyOf(value));
-    // They are the caller's (R3): what becomes of them must not matter.
+    // The caller owns the returned buffers, so overwriting them must not affect the engine.
     for (const value of values) value?.fill(0xee);
     return answer;
   }
@@ -156,13 +157,15 @@ export class EngineSubject {
 
   async #compact(during: readonly Write[]): Promise<Answer | undefined> {
     const engine = this.#engine!;
-    // The writes are made all the same, so that every engine goes on from one state.
+    // The writes are applied even without compaction, so that all engines keep the same state.
     const compacting = engine.supports.compact ? engine.compact() : undefined;
     await Promise.all([compacting, write(engine, "single", during)]);
     return compacting === undefined ? undefined : [];
   }
 
-  /** The content of the copy, which is then changed: the original must not notice. */
+  /**
+   * Returns the contents of the checkpoint, then modifies it, which must not affect the original.
+   */
   async #checkpoint(during: readonly Write[]): Promise<Answer | undefined> {
     const engine = this.#engine!;
     const dir = path.join(this.#dir, `copy${this.#copies++}`);
@@ -196,10 +199,10 @@ export class EngineSubject {
     );
   }
 
-  async #reopen(how: "close" | "leave" | "kill", variant: number): Promise<Answer> {
+  async #reopen(how: "close" | "closeEngineOnly" | "kill", variant: number): Promise<Answer> {
     if (how === "kill" && this.#killable !== undefined) await this.#kill(this.#killable);
     else {
-      if (how !== "leave") await this.#closeSlots();
+      if (how !== "closeEngineOnly") await this.#closeSlots();
       await this.close();
     }
     this.#cursors.clear();
@@ -209,7 +212,9 @@ export class EngineSubject {
     return contents(this.#engine!);
   }
 
-  /** What was acknowledged is there again, but at `memory`, which needs a flush for that. */
+  /**
+   * Acknowledged writes survive a kill, except at durability `memory`, which needs a flush first.
+   */
   async #kill(fileSystem: FaultyFileSystem): Promise<void> {
     if (this.variant.durability === "memory") await this.#engine!.flush();
     fileSystem.crashed = true;
@@ -228,7 +233,7 @@ export class EngineSubject {
     if (opened !== undefined && opened !== ABSENT) await opened.cursor.close();
   }
 
-  /** Cursors that read from it go first, as in the model. */
+  /** Closes the cursors that read from the snapshot first, as the model does. */
   async #closeSnapshot(slot: number): Promise<void> {
     for (const [at, opened] of [...this.#cursors]) {
       if (opened !== ABSENT && opened.snapshot === slot) await this.#closeCursor(at);
@@ -245,7 +250,7 @@ export class EngineSubject {
 
 async function write(
   engine: Engine,
-  how: "single" | "turn" | "batch",
+  how: "single" | "tick" | "batch",
   writes: readonly Write[],
 ): Promise<void> {
   if (how === "batch") {
@@ -258,7 +263,7 @@ async function write(
   }
   const acknowledgements: MaybePromise<void>[] = [];
   for (const { key, value } of writes) {
-    // A buffer that is the caller's again once the call has returned (R2).
+    // The caller may reuse the key buffer as soon as the call returns.
     const borrowed = key.slice();
     const done = value === undefined ? engine.delete(borrowed) : engine.put(borrowed, value);
     borrowed.fill(0xee);

@@ -1,15 +1,15 @@
-// The keys of one operation list: a fixed number of them, some much more often than others, and
-// their near neighbours, which are mostly absent.
+// The keys of one operation list: a fixed pool with skewed popularity, and near neighbours of those
+// keys, which are mostly absent from the store.
 
 import type { CaseRandom } from "../../../engines/conformance/bytes.ts";
 
-/** What all engines of a run take, in bytes, inclusive. */
+/** The key lengths that all engines of a run accept, in bytes, inclusive. */
 export interface KeyLimits {
   readonly minKeyBytes: number;
   readonly maxKeyBytes: number;
 }
 
-/** Bytes at which orders and text encodings differ. */
+/** Bytes at which sort orders and text encodings tend to differ. */
 const AWKWARD_BYTES = [0, 1, 0x2f, 0x61, 0x62, 0x7f, 0x80, 0xc3, 0xfe, 0xff];
 const LONG_KEY_BYTES_MAX = 5000;
 const PREFIXES = ["user", "user:", "user:profile:", "\u00ff\u00ff"].map((text) =>
@@ -27,13 +27,13 @@ export class KeyPool {
     for (let i = 0; i < count; i++) this.#keys.push(this.#fit(this.#newKey(i)));
   }
 
-  /** A key of the pool; the first ones more often, by the cube of a uniform draw. */
+  /** Picks a key from the pool. Cubing a uniform draw makes the first keys more likely. */
   pick(): Uint8Array {
     const draw = this.#random.below(1 << 16) / (1 << 16);
     return this.#keys[Math.floor(this.#keys.length * draw ** 3)]!;
   }
 
-  /** A key of the pool, or one next to it: longer or shorter by a byte, or one bit apart. */
+  /** Picks a pool key, or a neighbour: one byte longer or shorter, or with one bit flipped. */
   near(): Uint8Array {
     const key = this.pick();
     const near = this.#random.below(8);
@@ -57,7 +57,7 @@ export class KeyPool {
       return concat(random.pick(PREFIXES), Buffer.from(digits, "latin1"));
     }
     if (shape < 94) return random.bytes(1 + random.below(24));
-    // Long keys that differ at their very end, or early.
+    // Long keys that differ only in their last or their first byte.
     const long = new Uint8Array(random.below(LONG_KEY_BYTES_MAX)).fill(random.pick([0x61, 0xff]));
     return random.below(2) === 0 ? concat(long, [i & 0xff]) : concat([i & 0xff], long);
   }
@@ -68,7 +68,7 @@ export class KeyPool {
     return key;
   }
 
-  /** Cut at the front, so that what differs at the end still does; or lengthened. */
+  /** Pads a short key, or truncates a long one at the front so that distinct endings survive. */
   #fit(key: Uint8Array): Uint8Array {
     const { minKeyBytes, maxKeyBytes } = this.#limits;
     if (key.length < minKeyBytes) return concat(key, new Uint8Array(minKeyBytes - key.length));

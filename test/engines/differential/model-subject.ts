@@ -1,4 +1,4 @@
-// The plain model that all engines are held against.
+// The simple reference model with which all engines are compared.
 
 import { Model, type ModelRecord } from "../../../engines/conformance/model.ts";
 import type { Answer } from "./answer.ts";
@@ -7,7 +7,7 @@ import type { Operation, Range, Write } from "./operation.ts";
 interface ModelCursor {
   readonly records: readonly ModelRecord[];
   readonly keysOnly: boolean;
-  /** The slot that it reads from. */
+  /** The slot of the snapshot that the cursor reads from. */
   readonly snapshot: number | undefined;
   at: number;
 }
@@ -28,7 +28,10 @@ export class ModelSubject {
         return operation.keys.map((key) => state.get(key));
       }
       case "scan":
-        return flat(this.#records(operation.range, operation.snapshot), operation.range.keysOnly);
+        return flat(
+          this.#scanRecords(operation.range, operation.snapshot),
+          operation.range.keysOnly,
+        );
       case "openCursor":
         return this.#openCursor(operation.slot, operation.range, operation.snapshot);
       case "take": {
@@ -76,17 +79,17 @@ export class ModelSubject {
     return (slot === undefined ? undefined : this.#snapshots.get(slot)) ?? this.#state;
   }
 
-  #records(range: Range, snapshot: number | undefined): ModelRecord[] {
+  #scanRecords(range: Range, snapshot: number | undefined): ModelRecord[] {
     return this.#asOf(snapshot).scan(range);
   }
 
   #openCursor(slot: number, range: Range, snapshot: number | undefined): Answer {
-    const records = this.#records(range, snapshot);
+    const records = this.#scanRecords(range, snapshot);
     this.#cursors.set(slot, { records, keysOnly: range.keysOnly, snapshot, at: 0 });
     return [];
   }
 
-  /** Cursors that read from it go first: what they would do without it is not agreed on. */
+  /** Closes the snapshot's cursors first, because their behaviour without it is unspecified. */
   #closeSnapshot(slot: number): void {
     for (const [at, { snapshot }] of this.#cursors) {
       if (snapshot === slot) this.#cursors.delete(at);

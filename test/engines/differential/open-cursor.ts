@@ -1,17 +1,17 @@
-// A cursor that is read a few records at a time, whatever the lengths of its chunks.
+// A cursor that is read a few records at a time, independently of its chunk sizes.
 
 import type { Cursor, Engine, ScanChunk } from "../../../engines/engine.ts";
 
 export interface OpenCursor {
   readonly cursor: Cursor;
-  /** The slot that it reads from. */
+  /** The slot of the snapshot that the cursor reads from. */
   readonly snapshot: number | undefined;
   chunk: ScanChunk | undefined;
-  /** The next record of the chunk. */
+  /** The index of the next record in the chunk. */
   at: number;
 }
 
-/** Copies of the next records; the chunk that is half read stays for the next call. */
+/** Returns copies of the next records. A partly read chunk is kept for the next call. */
 export async function takeRecords(opened: OpenCursor, records: number): Promise<Uint8Array[]> {
   const taken: Uint8Array[] = [];
   while (taken.length < 2 * records) {
@@ -26,7 +26,7 @@ export async function takeRecords(opened: OpenCursor, records: number): Promise<
   return taken;
 }
 
-/** Every record, key and value in turn. */
+/** Returns every record, as alternating keys and values. */
 export async function contents(engine: Engine): Promise<Uint8Array[]> {
   const cursor = engine.scan();
   const opened = { cursor, snapshot: undefined, chunk: undefined, at: 0 };
@@ -35,7 +35,7 @@ export async function contents(engine: Engine): Promise<Uint8Array[]> {
   return records;
 }
 
-/** Copies bytes; `slice` of a Buffer would give a view. */
+/** Copies the bytes; `slice` on a Buffer would return a view. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }

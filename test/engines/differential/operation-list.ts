@@ -1,5 +1,6 @@
-// A random operation list, from a seed. The weights follow Pebble's metamorphic test: reads,
-// writes and cursors are the bulk; what rearranges a store is rare, but there are many lists.
+// Generates a random operation list from a seed. The weights follow Pebble's metamorphic test: most
+// operations are reads, writes and cursor steps. Operations that reorganise the store are rare, but
+// many lists are run.
 
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import { type KeyLimits, KeyPool } from "./key-pool.ts";
@@ -7,8 +8,8 @@ import type { Operation, Range, Write } from "./operation.ts";
 
 const SLOTS = 3;
 const POOL_SIZES = [6, 40, 40, 300, 300, 2000];
-/** About a thousandth each. Their sum is what the dice are thrown for. */
-const WEIGHTS: readonly (readonly [number, (list: Draws) => Operation])[] = [
+/** The weight of each kind of operation, roughly in thousandths. */
+const WEIGHTS: readonly (readonly [number, (draws: Draws) => Operation])[] = [
   [410, (draws) => draws.write()],
   [180, (draws) => draws.get()],
   [110, (draws) => draws.scan()],
@@ -33,11 +34,11 @@ export function operationList(seed: number, limits: KeyLimits, count: number): O
 class Draws {
   readonly #random: CaseRandom;
   readonly #pool: KeyPool;
-  /** One of so many values is long. */
+  /** One in this many values is long. */
   readonly #longValueOneIn: number;
-  /** Deletes of a hundred writes. */
+  /** The percentage of writes that are deletes. */
   readonly #deletes: number;
-  /** Bytes that values are cut from: the first half is repetitive, the second is not. */
+  /** The bytes from which values are sliced: the first half is repetitive, the second random. */
   readonly #material: Uint8Array;
   #stamp = 0;
 
@@ -55,7 +56,7 @@ class Draws {
       if (dice < weight) return draw(this);
       dice -= weight;
     }
-    throw new Error("the dice have more sides than there are weights");
+    throw new Error("the random draw exceeds the sum of the weights");
   }
 
   slot(): number {
@@ -63,7 +64,7 @@ class Draws {
   }
 
   write(): Operation {
-    const how = this.#random.pick(["single", "single", "single", "turn", "batch"] as const);
+    const how = this.#random.pick(["single", "single", "single", "tick", "batch"] as const);
     const count = how === "single" ? 1 : this.#random.below(8);
     return { kind: "write", how, writes: this.#writes(count) };
   }
@@ -97,7 +98,7 @@ class Draws {
   }
 
   reopen(): Operation {
-    const how = this.#random.pick(["close", "leave", "kill", "kill"] as const);
+    const how = this.#random.pick(["close", "closeEngineOnly", "kill", "kill"] as const);
     return { kind: "reopen", how, variant: this.#random.below(64) };
   }
 
@@ -127,7 +128,7 @@ class Draws {
     });
   }
 
-  /** A value of 0 to 100 kB, mostly short; it begins with a number of its own. */
+  /** Returns a value of 0 to 100 kB, usually short, that begins with a unique number. */
   #value(): Uint8Array {
     const random = this.#random;
     const isLong = random.below(this.#longValueOneIn) === 0;

@@ -1,6 +1,6 @@
-// What the differential test asks of every engine: plain data, so that a list can be run again, and
-// a part of it too. Snapshots and cursors live in numbered slots; an operation on a slot that
-// holds none does nothing, so that every part of a list is a list.
+// The operations of the differential test. They are plain data, so that a list or any part of it
+// can be replayed. Snapshots and cursors are kept in numbered slots. An operation on an empty slot
+// does nothing, so every sublist of a valid list is valid too.
 
 import { formatBytesPreview } from "../../../engines/conformance/expect.ts";
 
@@ -10,7 +10,7 @@ export interface Write {
   readonly value: Uint8Array | undefined;
 }
 
-/** The bounds of a scan as in ScanOptions, but for the snapshot, which is a slot. */
+/** The options of a scan as in ScanOptions, without the snapshot, which is given as a slot. */
 export interface Range {
   readonly gt?: Uint8Array;
   readonly gte?: Uint8Array;
@@ -22,10 +22,12 @@ export interface Range {
 }
 
 export type Operation =
-  /** `single`: each awaited before the next. `turn`: all called in one turn, then awaited. */
+  /**
+   * `single` awaits each write before the next; `tick` issues all in one tick, then awaits them.
+   */
   | {
       readonly kind: "write";
-      readonly how: "single" | "turn" | "batch";
+      readonly how: "single" | "tick" | "batch";
       readonly writes: readonly Write[];
     }
   | ({
@@ -35,32 +37,33 @@ export type Operation =
     } & AsOf)
   | ({ readonly kind: "scan"; readonly range: Range } & AsOf)
   | ({ readonly kind: "openCursor"; readonly slot: number; readonly range: Range } & AsOf)
-  /** The next records of the cursor, or fewer at its end. */
+  /** Reads the next `records` records from the cursor, or fewer at its end. */
   | { readonly kind: "take"; readonly slot: number; readonly records: number }
   | { readonly kind: "closeCursor"; readonly slot: number }
   | { readonly kind: "openSnapshot"; readonly slot: number }
   | { readonly kind: "closeSnapshot"; readonly slot: number }
   | { readonly kind: "flush" }
-  /** `during`: writes that are made while it runs. */
+  /** `during` holds the writes that are issued while the operation runs. */
   | { readonly kind: "compact"; readonly during: readonly Write[] }
   | { readonly kind: "checkpoint"; readonly during: readonly Write[] }
   | { readonly kind: "verify" }
   /**
-   * `close`: cursors and snapshots first. `leave`: the engine alone. `kill`: nothing is closed, the
-   * files are as the kernel has them (where that can be had; else as `close`).
+   * `close` closes cursors and snapshots, then the engine. `closeEngineOnly` leaves them open.
+   * `kill` closes nothing and leaves the files as the kernel has them; it acts like `close` if the
+   * variant cannot be killed.
    */
   | {
       readonly kind: "reopen";
-      readonly how: "close" | "leave" | "kill";
+      readonly how: "close" | "closeEngineOnly" | "kill";
       readonly variant: number;
     };
 
 interface AsOf {
-  /** A slot: read as of its snapshot, or now when it holds none. */
+  /** The slot of the snapshot to read from. If the slot is empty, the current state is read. */
   readonly snapshot: number | undefined;
 }
 
-/** One line for a person, who is to write a test of it. */
+/** Describes the operation in one line, with enough detail to write a regression test from it. */
 export function describeOperation(operation: Operation): string {
   const parts: string[] = [operation.kind];
   for (const [name, value] of Object.entries(operation)) {

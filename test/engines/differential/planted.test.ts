@@ -1,5 +1,5 @@
-// The differential test tested: engines with a bug each must be caught, and the list that shows it
-// must come out short.
+// Tests the differential test itself: each engine with a planted bug must be caught, and the
+// failing list must shrink to a few operations.
 
 import { describe, expect, test } from "vitest";
 import { type EngineModule, KEY_BYTES_MAX } from "../../../engines/engine.ts";
@@ -13,11 +13,13 @@ import { shrink } from "./shrink.ts";
 
 const LIMITS = { minKeyBytes: 0, maxKeyBytes: KEY_BYTES_MAX };
 const OPERATIONS = 600;
-/** Operations of a list that a person can read. */
+/** The maximum length of a shrunk list, so that it is easy to read. */
 const SHORT = 8;
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 
-/** The shortest list on which the first seed that catches the bug fails. */
+/**
+ * Returns the report, and the length of the shrunk list, for the first seed that catches the bug.
+ */
 async function caught(module: EngineModule): Promise<{ length: number; text: string }> {
   for (const seed of SEEDS) {
     const operations = operationList(seed, LIMITS, OPERATIONS);
@@ -29,7 +31,7 @@ async function caught(module: EngineModule): Promise<{ length: number; text: str
   throw new Error("no list caught the bug");
 }
 
-/** An engine that forgets every third delete, though it says that it is done. */
+/** Wraps an engine so that it acknowledges but ignores every third delete. */
 function forgetful(inner: EngineModule): EngineModule {
   return {
     ...inner,
@@ -45,44 +47,44 @@ function forgetful(inner: EngineModule): EngineModule {
 
 describe("a planted bug is caught, and shrunk to a few operations", () => {
   test.each<Bug>([
-    "upper bound of lte is left out",
-    "lower bound of gt is kept",
+    "lte excludes its bound",
+    "gt includes its bound",
     "limit is applied before reverse",
-    "empty value is absent",
-    "signed order of bytes",
-    "keys only gives values",
+    "an empty value reads as absent",
+    "bytes are compared as signed",
+    "keysOnly returns values",
     "first write of a batch wins",
-    "snapshot is the live state",
+    "snapshot sees later writes",
     "cursor sees later writes",
-    "cursor sees the state of the first read",
+    "cursor takes its view at the first read",
     "cursors share their position",
-    "buffers of the caller are kept",
-    "buffers of the caller are read late",
-    "returned values are shared",
-    "compact forgets",
+    "the caller's buffers are not copied",
+    "the caller's buffers are read late",
+    "get returns an internal buffer",
+    "compact drops a key",
     "deletes are lost at reopen",
     "last write is lost at reopen",
-    "acknowledged before it was written",
-    "hole after a crash",
-    "checkpoint shares its file",
-    "only one write of a turn is kept",
-    "verify finds phantoms",
+    "writes are acknowledged too early",
+    "writes are logged out of order",
+    "checkpoint loses its log file",
+    "only one write per tick is kept",
+    "verify reports false problems",
     "lock is not released",
   ])("%s", async (bug) => {
     const { length, text } = await caught(modelModule(bug));
     expect(length, text).toBeLessThanOrEqual(SHORT);
   });
 
-  test("no bug, no divergence", async () => {
+  test("an engine without a bug does not diverge", async () => {
     await expect(caught(modelModule("none"))).rejects.toThrow("no list caught the bug");
   });
 });
 
-describe.each(OWN_ENGINES)("$name that forgets deletes", (module) => {
-  test("is caught, and told with its seed, its options and its shortest list", async () => {
+describe.each(OWN_ENGINES)("$name with dropped deletes", (module) => {
+  test("is caught, and reported with the seed, the options and the shrunk list", async () => {
     const { length, text } = await caught(forgetful(module));
     expect(length, text).toBeLessThanOrEqual(SHORT);
-    expect(text).toMatch(/is not as the model: seed \d+, operation \d+ of 600/);
+    expect(text).toMatch(/diverges from the model: seed \d+, operation \d+ of 600/);
     expect(text).toContain(`"durability"`);
     expect(text).toMatch(/\n {2}0: /);
   });
@@ -96,7 +98,7 @@ describe("shrinking", () => {
     expect(await shrink(items, fails, 1000)).toEqual([17, 63]);
   });
 
-  test("stops when its runs are used up", async () => {
+  test("stops after the maximum number of runs", async () => {
     let runs = 0;
     const fails = async (list: readonly number[]) => {
       runs++;

@@ -1,4 +1,4 @@
-// A divergence told to a person: the seed, where it was seen, and the shortest list that shows it.
+// Reports a divergence: the seed, the failing operation, and the shortest list that reproduces it.
 
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import { compareEngines, type Divergence } from "./comparison.ts";
@@ -9,13 +9,13 @@ import { describeVariant, drawVariants } from "./variant.ts";
 const SHRINK_RUNS_MAX = 250;
 const SHRINK_WRITES_RUNS_MAX = 40;
 
-/** Two failures of one kind: wrong answers, or errors alike but for paths and figures. */
-function kindOf({ what }: Divergence): string {
-  if (!what.startsWith("threw ")) return "answer";
-  return what.split("\n")[0]!.replaceAll(/\/\S+|\d+/g, "");
+/** Classifies a failure as a wrong result, or by its error message without paths and numbers. */
+function kindOf({ problem }: Divergence): string {
+  if (!problem.startsWith("threw ")) return "wrong result";
+  return problem.split("\n")[0]!.replaceAll(/\/\S+|\d+/g, "");
 }
 
-/** The list, and its batches, made short by running it over the engine that failed alone. */
+/** Shrinks the list, and the batches in it, by rerunning it on the failing engine only. */
 async function shrinkDivergence(
   divergence: Divergence,
   operations: readonly Operation[],
@@ -45,20 +45,21 @@ export async function explainDivergence(
   operations: readonly Operation[],
   seed: number,
 ): Promise<string> {
-  const { module, index, what, variant } = divergence;
+  const { module, index, problem, variant } = divergence;
   const short = await shrinkDivergence(divergence, operations, seed);
   const again = await compareEngines([module], short, seed);
   return [
-    `${module.name} is not as the model: seed ${seed}, operation ${index} of ${operations.length}`,
-    what,
+    `${module.name} diverges from the model: seed ${seed}, operation ${index} of ` +
+      `${operations.length}`,
+    problem,
     `opened with ${variant}`,
-    "A reopening goes on with the variant of its number, counted round:",
+    "A reopen operation uses the variant with its number, modulo the number of variants:",
     ...drawVariants(module, new CaseRandom(seed)).map(
       (one, i) => `  variant ${i}: ${describeVariant(one)}`,
     ),
     again.divergence === undefined
-      ? "It did not fail again with this engine alone."
-      : `The shortest list found, which fails so: ${again.divergence.what}`,
+      ? "The failure did not recur with this engine alone."
+      : `The shortest failing list follows. It fails with: ${again.divergence.problem}`,
     ...short.map((operation, i) => `  ${i}: ${describeOperation(operation)}`),
   ].join("\n");
 }

@@ -1,4 +1,5 @@
-// The lists of one test file, one after the other: their seeds, their engines, what they leave out.
+// Runs the operation lists of one test file in sequence: chooses the seeds and the engines, and
+// reports the skipped operations.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -13,11 +14,11 @@ import type { KeyLimits } from "./key-pool.ts";
 import { operationList } from "./operation-list.ts";
 import { explainDivergence } from "./report.ts";
 
-/** Operations that each of the two test files runs. */
+/** The number of operations that each of the two test files runs. */
 const OPERATIONS = process.env.RINGBENCH_NIGHTLY === "1" ? 1_000_000 : 2000;
 const OPERATIONS_PER_LIST = 2000;
 
-/** All engines but `null` that can be opened here; the others are named. */
+/** Returns the installed engines except `null`, and prints the names of the missing ones. */
 export async function presentEngines(): Promise<EngineModule[]> {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-differential-"));
   const present: EngineModule[] = [];
@@ -28,14 +29,14 @@ export async function presentEngines(): Promise<EngineModule[]> {
       present.push(module);
     } catch (error) {
       if (!(error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE")) throw error;
-      process.stdout.write(`the differential test leaves ${name} out: ${error.message}\n`);
+      process.stdout.write(`the differential test skips ${name}: ${error.message}\n`);
     }
   }
   fs.rmSync(dir, { recursive: true, force: true });
   return present;
 }
 
-/** The keys that all of them take. */
+/** Returns the key lengths that all the engines accept. */
 function commonLimits(modules: readonly EngineModule[]): KeyLimits {
   return {
     minKeyBytes: Math.max(...modules.map(({ supports }) => supports.minKeyBytes)),
@@ -43,36 +44,36 @@ function commonLimits(modules: readonly EngineModule[]): KeyLimits {
   };
 }
 
-/** Seeds from `first` on; one that is given from outside is the only one. */
+/** Returns consecutive seeds from `first`, or only RINGBENCH_DIFFERENTIAL_SEED if it is set. */
 function seedsFrom(first: number): number[] {
   const given = process.env.RINGBENCH_DIFFERENTIAL_SEED;
   if (given !== undefined) return [Number(given)];
   return Array.from({ length: OPERATIONS / OPERATIONS_PER_LIST }, (_, i) => first + i);
 }
 
-/** Fails with the shortest list that shows it when an engine is not as the model. */
+/** Fails with the shortest reproducing list if an engine diverges from the model. */
 export async function compareLists(
   modules: readonly EngineModule[],
   firstSeed: number,
 ): Promise<void> {
   const limits = commonLimits(modules);
-  const leftOut = new Map<string, number>();
+  const skipped = new Map<string, number>();
   const seeds = seedsFrom(firstSeed);
   for (const seed of seeds) {
     const operations = operationList(seed, limits, OPERATIONS_PER_LIST);
     const result = await compareEngines(modules, operations, seed);
-    for (const [name, count] of result.leftOut) {
-      leftOut.set(name, (leftOut.get(name) ?? 0) + count);
+    for (const [name, count] of result.skipped) {
+      skipped.set(name, (skipped.get(name) ?? 0) + count);
     }
     const { divergence } = result;
     if (divergence !== undefined) {
       expect.fail(await explainDivergence(divergence, operations, seed));
     }
   }
-  const counts = [...leftOut].map(([name, count]) => `${name} ${count}`).join(", ");
+  const counts = [...skipped].map(([name, count]) => `${name} ${count}`).join(", ");
   process.stdout.write(
     `${seeds.length * OPERATIONS_PER_LIST} operations on ` +
-      `${modules.map(({ name }) => name).join(", ")}; ` +
-      `left out, as the manifest says: ${counts || "none"}\n`,
+      `${modules.map(({ name }) => name).join(", ")}; skipped as unsupported: ` +
+      `${counts || "none"}\n`,
   );
 }

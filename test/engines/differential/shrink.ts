@@ -1,11 +1,11 @@
-// Makes a failing list short: delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
-// Failure-Inducing Input", 2002), without the step that tries the chunks alone.
+// Shrinks a failing list by delta debugging (Zeller and Hildebrandt, "Simplifying and Isolating
+// Failure-Inducing Input", 2002), without the step that tests each chunk on its own.
 //
 // Steps:
-//  1. What comes after the failure goes at once.
-//  2. Chunks of half the list are left out, one at a time, then of a quarter, and so on down to
-//     single items; what still fails without a chunk goes on without it.
-//  3. Again with single items, until none can go or the runs are used up.
+//  1. Drop all items after the failure.
+//  2. Try to remove chunks of half the list, one at a time, then of a quarter, and so on down to
+//     single items. If the list still fails without a chunk, the chunk stays removed.
+//  3. Repeat with single items until none can be removed or `runsMax` is reached.
 
 /** `fails` returns the index of the failure in the items, or undefined when there is none. */
 export async function shrink<T>(
@@ -15,7 +15,7 @@ export async function shrink<T>(
 ): Promise<readonly T[]> {
   let kept = items;
   let runs = 0;
-  /** Whether the candidate fails too; then it is kept, cut behind its failure. */
+  /** Returns whether the candidate fails too. If so, keeps it, truncated after its failure. */
   const accept = async (candidate: readonly T[]): Promise<boolean> => {
     runs++;
     const index = await fails(candidate);
@@ -23,7 +23,7 @@ export async function shrink<T>(
     kept = candidate.slice(0, index + 1);
     return true;
   };
-  /** Step 2 for one length; whether anything could go. */
+  /** Runs step 2 for one chunk length, and returns whether any chunk was removed. */
   const leaveOut = async (chunk: number): Promise<boolean> => {
     let progress = false;
     for (let end = kept.length; end > 0 && runs < runsMax; ) {

@@ -1,5 +1,5 @@
-// The options under which an engine is opened: small, so that a short list meets several files,
-// merges and evictions. Every reopening goes on with other ones.
+// The options with which an engine is opened. The sizes are small, so that even a short list causes
+// several files, merges and evictions. Each reopen may switch to another variant.
 
 import type { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
@@ -10,14 +10,14 @@ export interface Variant {
   readonly writeGrouping: "one" | "tick";
   readonly cacheBytes: number;
   readonly settings: EngineOptions["settings"];
-  /** `killable`: on a file system that a process can be taken off; background work is inline. */
+  /** `killable` uses a file system that can simulate a kill, and runs background work inline. */
   readonly files: "real" | "killable";
 }
 
 const KIB = 1024;
 const VARIANTS_MAX = 3;
 
-/** The values that each setting of an engine may have; one of each is drawn. */
+/** The candidate values of each engine's settings. One value is drawn per setting. */
 const SETTINGS: Readonly<
   Record<string, Readonly<Record<string, readonly (number | boolean | string)[]>>>
 > = {
@@ -40,13 +40,13 @@ const SETTINGS: Readonly<
   rocksdb: { memtableBytes: [1024 * KIB, 4096 * KIB], walCompression: [false, true] },
 };
 
-/** One to three variants of an engine; an adapter always syncs nothing, so that it is quick. */
+/** Draws one to three variants. Adapters of native stores always use durability `os`, for speed. */
 export function drawVariants(module: EngineModule, random: CaseRandom): Variant[] {
   const own = isOwn(module);
   const levels = own ? module.supports.durability : (["os"] as const);
   return Array.from({ length: 1 + random.below(VARIANTS_MAX) }, () => {
     const durability = random.pick(levels);
-    // Real syncs would take most of the time, and show nothing here.
+    // Real syncs would take most of the time, and reveal nothing in this test.
     const mustSync = durability === "group" || durability === "sync";
     const isKillable = own && (mustSync || random.below(2) === 0);
     const writeGrouping = random.pick(["one", "tick"] as const);
@@ -62,7 +62,7 @@ export function drawVariants(module: EngineModule, random: CaseRandom): Variant[
   });
 }
 
-/** What lsm refuses to exceed `cacheBytes` by: two memtables that are larger than the smallest. */
+/** The smallest cache that lsm accepts: two memtables, unless they have the minimum size. */
 function memtablesOf(module: EngineModule, { memtableBytes }: EngineOptions["settings"]): number {
   const bytes = Number(memtableBytes ?? 0);
   return module.name === "lsm" && bytes > 64 * KIB ? 2 * bytes : 0;

@@ -1,8 +1,8 @@
-// Goal: merges that go on by themselves never bring a deleted key back, nor an old value, nor lose
-// one, wherever the process dies (bitcask issue 82, badger issue 2310). Method: a seeded run of
-// overwrites and deletes over many small segments is killed at operations all along the way; what
-// is found must be the acknowledged state, or that with the write that was under way. Then the
-// store goes on, is merged again, and is opened without its hints.
+// Checks that automatic merges never resurrect a deleted key or an old value, and never lose a
+// value, wherever the process is killed (bitcask issue 82, badger issue 2310). A seeded run of
+// overwrites and deletes over many small segments is killed at operations throughout the run. The
+// recovered state must be the acknowledged one, with or without the write in flight. The store then
+// takes more writes, merges again, and is reopened without its hint files.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -31,11 +31,11 @@ type Model = Map<string, string>;
 
 interface Progress {
   acknowledged: Model;
-  /** The model with the write that is under way. */
+  /** The model including the write that is in flight. */
   next: Model;
 }
 
-/** One random write, told to `progress` before it is made and after it was acknowledged. */
+/** Makes one random write, and updates `progress` before it and after it is acknowledged. */
 async function write(
   engine: Engine,
   random: (below: number) => number,
@@ -61,7 +61,7 @@ async function write(
   progress.acknowledged = next;
 }
 
-/** Keys, with the steps and the lengths of their values: enough to tell any two states apart. */
+/** Lists each key with the step and length of its value, which is enough to identify a state. */
 function sorted(model: Model): string {
   const parts = [...model].map(([key, value]) => `${key}=${parseInt(value, 10)}/${value.length}`);
   return parts.sort().join(" ");
@@ -69,7 +69,7 @@ function sorted(model: Model): string {
 
 describe("automatic merge", () => {
   it.each<Durability>(["os", "group"])(
-    "brings nothing back after a kill, at %s",
+    "resurrects nothing after a kill, at durability %s",
     async (durability) => {
       const operations = await killedAt(durability, Number.POSITIVE_INFINITY);
       expect(operations).toBeGreaterThan(200);
@@ -78,7 +78,7 @@ describe("automatic merge", () => {
     },
   );
 
-  it("keeps the state over many openings, clean and not, with and without hints", async () => {
+  it("keeps the state across many clean and unclean restarts, with and without hints", async () => {
     await inTempDir(async (dir) => {
       const random = seeded(21);
       const empty: Model = new Map();
@@ -100,7 +100,7 @@ describe("automatic merge", () => {
     });
   });
 
-  it("forgets nothing when a group of writes is refused while a merge goes on", async () => {
+  it("loses nothing when a group of writes fails during a merge", async () => {
     for (let failAt = 30; failAt <= 330; failAt += stride(10)) {
       await inTempDir(async (dir) => {
         const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
@@ -109,7 +109,7 @@ describe("automatic merge", () => {
         const engine = await open(hashlogModule, dir, options);
         const random = seeded(failAt);
         const model: Model = new Map();
-        const what = `write ${failAt} refused, seed ${failAt}`;
+        const what = `write ${failAt} failed, seed ${failAt}`;
         for (let step = 0; step < 500; step += 5) {
           const keys = Array.from({ length: 5 }, () => `key${random(KEYS)}`);
           const value = `${step}:${"x".repeat(800 + random(1200))}`;
@@ -128,7 +128,7 @@ describe("automatic merge", () => {
   });
 
   it.each<Durability>(["memory", "os"])(
-    "when the power goes, at %s, gives what was flushed and a prefix, or says that it cannot",
+    "after a power loss at %s, recovers a prefix with all flushed writes, or reports corruption",
     async (durability) => {
       const whole = await withoutPowerAt(durability, Number.POSITIVE_INFINITY);
       expect(whole.operations).toBeGreaterThan(100);
@@ -139,12 +139,12 @@ describe("automatic merge", () => {
         if ((await withoutPowerAt(durability, at)).isOpened) opened++;
         else refused++;
       }
-      // Neither level promises anything for this; most of the time it goes well.
+      // Neither level guarantees recovery after a power loss, but it usually succeeds.
       expect(opened).toBeGreaterThan(2 * refused);
     },
   );
 
-  it("leaves snapshots what they were, and gives the space back after them", async () => {
+  it("keeps snapshots unchanged, and reclaims the space when they are closed", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       const random = seeded(4);
@@ -167,7 +167,7 @@ describe("automatic merge", () => {
   });
 });
 
-/** Returns how many operations there were, when none was the last. */
+/** Kills the run at operation `crashAt`, checks the recovery, and returns the operation count. */
 async function killedAt(durability: Durability, crashAt: number): Promise<number> {
   return await inTempDir(async (dir) => {
     const fileSystem = new FaultyFileSystem({ crashAt, partial: (crashAt % 4) * 0.3 });
@@ -178,7 +178,7 @@ async function killedAt(durability: Durability, crashAt: number): Promise<number
       const engine = await open(hashlogModule, dir, { durability, settings, fileSystem });
       for (let step = 0; step < 500; step++) await write(engine, random, step, progress);
       if (!Number.isFinite(crashAt)) {
-        expect(engine.stats().bytesRead!.merge!, "merges took place").toBeGreaterThan(100_000);
+        expect(engine.stats().bytesRead!.merge!, "bytes read by merges").toBeGreaterThan(100_000);
       }
       await engine.close();
     } catch (error) {
@@ -192,7 +192,7 @@ async function killedAt(durability: Durability, crashAt: number): Promise<number
     expect(allowed.includes(sorted(found)), what).toBe(true);
     const after: Progress = { acknowledged: found, next: found };
     for (let step = 500; step < 620; step++) await write(engine, random, step, after);
-    expect(sorted(await contents(engine)), `${what}, then gone on`).toBe(
+    expect(sorted(await contents(engine)), `${what}, after more writes`).toBe(
       sorted(after.acknowledged),
     );
     await engine.close();
@@ -245,8 +245,10 @@ async function withoutPowerAt(
     return { operations, isOpened: false };
   }
   const found = states.lastIndexOf(sorted(await contents(engine)));
-  expect(found, `${what}: a prefix`).toBeGreaterThanOrEqual(0);
-  expect(found, `${what}: what was flushed`).toBeGreaterThanOrEqual(flushed);
+  expect(found, `${what}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
+  expect(found, `${what}: the state must include all flushed writes`).toBeGreaterThanOrEqual(
+    flushed,
+  );
   await engine.close();
   return { operations, isOpened: true };
 }

@@ -1,4 +1,5 @@
-// Hints and the list of live records: a damaged one is left aside, and never believed.
+// Fuzzes the decoders of hint files and of the live-record file. A corrupted file must be ignored
+// or rejected, and never trusted.
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
@@ -18,7 +19,7 @@ function withFile(name: string, content: Uint8Array): MemoryFileSystem {
   return new MemoryFileSystem(new Map([[`${STORE_DIR}/${name}`, content]]));
 }
 
-/** All that a hint says, as text. */
+/** Returns the contents of a hint file as text, or undefined if it is rejected. */
 function hintText(content: Uint8Array, id: number): string | undefined {
   const hint = readHint(withFile(formatHintName(id), content), STORE_DIR, id);
   if (hint === undefined) return undefined;
@@ -31,7 +32,7 @@ function hintText(content: Uint8Array, id: number): string | undefined {
   return lines.join("\n");
 }
 
-test("a damaged hint", () => {
+test("a corrupted hint file is ignored, or decodes to the original contents", () => {
   const id = parseSegmentId(listed[0]!.name)!;
   const sample = files.get(`${STORE_DIR}/${formatHintName(id)}`)!;
   const written = hintText(sample, id)!;
@@ -47,7 +48,7 @@ test("a damaged hint", () => {
   });
 });
 
-/** All that the file says of the places where a record can begin, as text. */
+/** Returns, as text, the liveness of every offset at which a record can begin. */
 function liveText(content: Uint8Array, segments: readonly ManifestEntry[]): string | undefined {
   const live = readLiveFile(withFile(LIVE_NAME, content), STORE_DIR, segments);
   if (live === undefined) return undefined;
@@ -59,7 +60,7 @@ function liveText(content: Uint8Array, segments: readonly ManifestEntry[]): stri
   return [live.sequence, live.keys, ...bits].join("\n");
 }
 
-test("a damaged list of live records", () => {
+test("a corrupted live-record file is rejected, or decodes to the original contents", () => {
   const sample = files.get(`${STORE_DIR}/${LIVE_NAME}`)!;
   const written = liveText(sample, listed)!;
   expect(written).toContain("1");

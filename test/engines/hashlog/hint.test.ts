@@ -1,5 +1,5 @@
-// A hint saves the scan of a segment and decides nothing: without it, or with a damaged one, the
-// store opens with the same records.
+// A hint file only saves scanning a segment. If it is missing or corrupted, the store opens with
+// the same records.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,12 +9,12 @@ import { bytes, contents, inTempDir, open, smallFiles } from "../support/stores.
 
 const settings = smallFiles(hashlogModule);
 
-describe("hint", () => {
+describe("hint files", () => {
   it.each<["kept" | "removed" | "damaged", boolean]>([
     ["kept", true],
     ["removed", false],
     ["damaged", false],
-  ])("%s: opens with every record, read from hints: %s", async (what, fromHints) => {
+  ])("%s: all records load (from hints: %s)", async (what, fromHints) => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       for (let i = 0; i < 300; i++) await engine.put(bytes(`key${i}`), bytes(`${i}`.repeat(200)));

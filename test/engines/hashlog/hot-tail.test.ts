@@ -1,6 +1,7 @@
-// Goal: a value that nobody could have read from a file yet is replaced in place, and this shows in
-// nothing but the bytes written: not in snapshots, not after a refused write, and not after a crash
-// in the middle of a write, which still leaves a prefix of the writes.
+// The hot tail is the most recent part of the log, which is kept in memory. A value that has not
+// been written to the file yet is overwritten there in place. This must affect only the number of
+// bytes written: not snapshots, not the state after a failed write, and not recovery from a crash
+// during a write, which still yields a prefix of the writes.
 
 import { describe, expect, it } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -13,8 +14,8 @@ const settings = smallFiles(hashlogModule);
 const value = (step: number) => `${step}`.padStart(60, ".");
 const state = (model: Map<string, string>) => JSON.stringify([...model].sort());
 
-describe("hot tail", () => {
-  it("replaces at memory what is not written yet, and only that", async () => {
+describe("the hot tail of the log", () => {
+  it("overwrites only unwritten records in place, at durability memory", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability: "memory", settings });
       await engine.put(bytes("hot"), bytes(value(0)));
@@ -27,7 +28,10 @@ describe("hot tail", () => {
       await engine.flush();
       const flushed = engine.stats().diskBytes!;
       await engine.put(bytes("hot"), bytes("of another LENGTH"));
-      expect(engine.stats().diskBytes, "what is written is not touched").toBeGreaterThan(flushed);
+      expect(
+        engine.stats().diskBytes,
+        "a record in the file must not be overwritten",
+      ).toBeGreaterThan(flushed);
       await engine.close();
       const again = await open(hashlogModule, dir, { settings });
       expect([...(await contents(again))]).toEqual([["hot", "of another LENGTH"]]);
@@ -38,7 +42,7 @@ describe("hot tail", () => {
   it.each<[Durability, "one" | "tick"]>([
     ["os", "one"],
     ["sync", "one"],
-  ])("writes each put at %s, one by one", async (durability, writeGrouping) => {
+  ])("appends every ungrouped put at durability %s", async (durability, writeGrouping) => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability, writeGrouping, settings });
       await engine.put(bytes("hot"), bytes(value(0)));
@@ -49,7 +53,7 @@ describe("hot tail", () => {
     });
   });
 
-  it("leaves what a snapshot and a cursor see", async () => {
+  it("does not overwrite a value that a snapshot can see", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability: "memory", settings });
       for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(value(i)));
@@ -65,7 +69,7 @@ describe("hot tail", () => {
   });
 
   it.each<Durability>(["memory", "os", "group"])(
-    "leaves a prefix when the process dies in the middle of a write, at %s",
+    "recovers a prefix of the writes after a kill during a write, at durability %s",
     async (durability) => {
       const { operations } = await killedAt(durability, Number.POSITIVE_INFINITY, 0);
       let torn = 0;
@@ -73,11 +77,11 @@ describe("hot tail", () => {
         torn += (await killedAt(durability, at, (at % 10) / 10)).torn;
       }
       expect(operations).toBeGreaterThan(20);
-      expect(torn, "some writes were torn").toBeGreaterThan(0);
+      expect(torn, "the number of torn writes").toBeGreaterThan(0);
     },
   );
 
-  it("undoes what was replaced in a group that was refused", async () => {
+  it("undoes in-place overwrites when their write group fails", async () => {
     for (let failAt = 4; failAt < 40; failAt++) {
       await inTempDir(async (dir) => {
         const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
@@ -102,7 +106,7 @@ describe("hot tail", () => {
     }
   });
 
-  it("answers what was written lately from memory, and from files what was not", async () => {
+  it("serves recent writes from memory, and older ones from the files", async () => {
     await inTempDir(async (dir) => {
       const cacheBytes = 512 * 1024;
       const large = { segmentSizeBytes: 1024 * 1024 };
@@ -120,14 +124,17 @@ describe("hot tail", () => {
       expect(await hitsOf(0, 2000)).toBe(0);
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(cacheBytes + 128 * 1024);
       await engine.compact();
-      expect(await hitsOf(count - 2000, count), "what was moved is elsewhere").toBe(0);
+      expect(
+        await hitsOf(count - 2000, count),
+        "records that a merge moved are not in the tail",
+      ).toBe(0);
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(2 * 128 * 1024);
       expect((await contents(engine)).size).toBe(count);
       await engine.close();
     });
   });
 
-  it("answers from memory what merges have moved, as far as there is free room", async () => {
+  it("serves records that merges moved from memory, while the cache has free space", async () => {
     await inTempDir(async (dir) => {
       const [count, cacheBytes] = [8000, 8 * 1024 * 1024];
       const segments = { segmentSizeBytes: 256 * 1024 };
@@ -145,7 +152,7 @@ describe("hot tail", () => {
       expect(await missesOfAll(3)).toBe(0);
       await engine.compact();
       expect(await missesOfAll(3), "after a compaction").toBe(0);
-      // Writes need the room, and what was written last stays.
+      // New writes need the space, so they evict the moved records.
       const more = 100_000;
       for (let i = 0; i < more; i++) await engine.put(bytes(`more${i}`), bytes(value(i)));
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(cacheBytes + 1024 * 1024);
@@ -155,7 +162,7 @@ describe("hot tail", () => {
   });
 });
 
-async function step(
+async function writeRandomly(
   engine: Engine,
   random: (below: number) => number,
   number: number,
@@ -192,7 +199,7 @@ async function killedAt(
       for (let number = 0; number < 240; number += 12) {
         const group: Promise<void>[] = [];
         for (let i = 0; i < 12; i++) {
-          group.push(step(engine, random, number + i, model));
+          group.push(writeRandomly(engine, random, number + i, model));
           states.push(state(model));
         }
         await Promise.all(group);
@@ -204,12 +211,15 @@ async function killedAt(
       if (!fileSystem.crashed) throw error;
     }
     fileSystem.bury();
-    const what = `${durability}, killed at operation ${crashAt}, ${partial} written, seed 5`;
+    const what =
+      `${durability}, killed at operation ${crashAt}, with ` + `${partial} of it written, seed 5`;
     const engine = await open(hashlogModule, dir, { durability, settings });
     const found = states.lastIndexOf(state(await contents(engine)));
-    expect(found, `${what}: a prefix`).toBeGreaterThanOrEqual(0);
+    expect(found, `${what}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
     const promised = durability === "memory" ? 0 : acknowledged;
-    expect(found, `${what}: what was acknowledged`).toBeGreaterThanOrEqual(promised);
+    expect(found, `${what}: the state must include all acknowledged writes`).toBeGreaterThanOrEqual(
+      promised,
+    );
     const torn = Number(Number(engine.stats().recovery!.tornBytes) > 0);
     await engine.close();
     return { operations: fileSystem.operations, torn };

@@ -1,5 +1,5 @@
-// Goal: a merge gives space back and changes nothing that can be read: not for writers that go on
-// meanwhile, not for snapshots that were open, not after a crash while old files are still there.
+// Checks that a merge reclaims space without changing anything readable: for concurrent writers,
+// for open snapshots, and after a crash that leaves the old files behind.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -8,12 +8,12 @@ import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, contents, inTempDir, open, seeded, smallFiles, text } from "../support/stores.ts";
 
-/** Only `compact` merges: auto-merge.test.ts has those that go on by themselves. */
+/** Only `compact` merges here; automatic merges are tested in auto-merge.test.ts. */
 const settings = { ...smallFiles(hashlogModule), autoMerge: false };
 const filler = "f".repeat(1500);
 
-describe("merge", () => {
-  it("brings the disk back to what is live", async () => {
+describe("a merge", () => {
+  it("shrinks the files to about the size of the live data", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       for (let i = 0; i < 600; i++) await engine.put(bytes(`key${i % 20}`), bytes(`${i}${filler}`));
@@ -28,7 +28,7 @@ describe("merge", () => {
     });
   });
 
-  it("keeps what writers change while it runs", async () => {
+  it("keeps the writes that are made while it runs", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings, writeGrouping: "tick" });
       const model = new Map<string, string>();
@@ -51,7 +51,7 @@ describe("merge", () => {
       let during = 0;
       for (; merging && during < 20_000; during++) {
         await write(1000 + during);
-        // A sync waits for the device, and lets the reads of the merge come in meanwhile.
+        // A sync waits for the device, which gives the merge's reads time to complete.
         if (during % 50 === 0) await engine.flush();
       }
       await merged;
@@ -66,7 +66,7 @@ describe("merge", () => {
     });
   });
 
-  it("moves no key that was written or deleted after its record was copied", async () => {
+  it("does not relocate a key that was changed after its record was copied", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(hashlogModule, dir, { settings, fileSystem });
@@ -76,7 +76,7 @@ describe("merge", () => {
       }
       let reads = 0;
       fileSystem.onBackgroundRead = () => {
-        // The first pause comes when records have been copied, and their keys not moved yet.
+        // At the first background read, records have been copied but the index is not updated yet.
         if (++reads !== 1) return;
         void engine.put(bytes(key(0)), bytes("written meanwhile"));
         void engine.delete(bytes(key(4)));
@@ -94,7 +94,7 @@ describe("merge", () => {
     });
   });
 
-  it("leaves a snapshot and a half-read scan what they were", async () => {
+  it("does not affect a snapshot or a partly read scan", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       for (let i = 0; i < 900; i++) await engine.put(bytes(key(i)), bytes(`old${i}${filler}`));
@@ -121,7 +121,7 @@ describe("merge", () => {
     });
   });
 
-  it("brings no deleted key back when a crash leaves merged files behind a snapshot", async () => {
+  it("resurrects no deleted key when a crash leaves files that a snapshot pinned", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(hashlogModule, dir, { settings, fileSystem });
@@ -141,9 +141,9 @@ describe("merge", () => {
   it("keeps a tombstone while an older file may hold its key (bitcask issue 82)", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
-      // The first segment has nothing dead but the victim's record, so it is merged first; its
-      // place is taken by an output with older records, beside which the tombstone must still
-      // count.
+      // The only dead record in the first segment is the victim's, so that segment is merged first.
+      // The merge output contains older records, so the tombstone must be kept as long as it
+      // exists.
       await engine.put(bytes("victim"), bytes("alive"));
       for (let i = 0; i < 100; i++) await engine.put(bytes(key(i)), bytes(`${i}${filler}`));
       await engine.compact();

@@ -1,5 +1,4 @@
-// Opening decides by sequence which of two records of a key is the newer, not by the order of the
-// files.
+// Recovery decides which of two records of a key is newer by sequence number, not by file order.
 
 import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
@@ -12,7 +11,7 @@ import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, contents, inTempDir, open } from "../support/stores.ts";
 
 describe("recovery", () => {
-  it("keeps the record with the higher sequence, in whatever file it stands", async () => {
+  it("keeps the record with the higher sequence number, whichever file it is in", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       claimFolder(fileSystem, dir, { engine: "hashlog", format: 1 }, false).release();

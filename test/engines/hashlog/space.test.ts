@@ -1,6 +1,6 @@
-// Goal: dead space stays within its bound under any steady overwrite, at every step, while writers
-// do nothing but write. Method: a store of many small segments is overwritten several times its
-// size in different orders; the figure is read again and again on the way.
+// Checks that dead space stays within its bound at every step of a steady overwrite, even if the
+// writers never pause. A store of many small segments is overwritten several times in different
+// orders, and the space amplification is sampled throughout.
 
 import { describe, expect, it } from "vitest";
 import type { Engine, EngineEvent } from "../../../engines/engine.ts";
@@ -14,17 +14,17 @@ const KEYS = 3000;
 const value = (i: number) => bytes(`${i}:${"v".repeat(380 + (i % 40))}`);
 const key = (i: number) => bytes(`key${String(i).padStart(6, "0")}`);
 
-/** Which key is written at a step. */
+/** Returns the index of the key that is written at a step. */
 type Order = (step: number) => number;
 
 function orders(): [string, Order][] {
   const random = seeded(11);
   const skewed = seeded(12);
   return [
-    ["at random", () => random(KEYS)],
-    ["in order, again and again", (step) => step % KEYS],
+    ["in random order", () => random(KEYS)],
+    ["in key order, repeatedly", (step) => step % KEYS],
     [
-      "nine of ten to a tenth of the keys",
+      "with 90% of writes on 10% of the keys",
       () => (skewed(10) > 0 ? skewed(KEYS / 10) : skewed(KEYS)),
     ],
   ];
@@ -35,7 +35,7 @@ async function fill(engine: Engine): Promise<void> {
 }
 
 describe("space amplification", () => {
-  it.each(orders())("is at most 1.5 at every step: overwritten %s", async (_name, order) => {
+  it.each(orders())("stays at most 1.5 when overwritten %s", async (_name, order) => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       await fill(engine);
@@ -58,7 +58,7 @@ describe("space amplification", () => {
     });
   });
 
-  it("stays bounded while keys come and go, and tombstones with them", async () => {
+  it("stays bounded while short-lived keys are inserted and deleted", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       await fill(engine);
@@ -69,14 +69,14 @@ describe("space amplification", () => {
         if (step >= 10) void engine.delete(bytes(`passing${step - 10}`));
         if (step % 100 === 0) highest = Math.max(highest, engine.stats().spaceAmplification!);
       }
-      // A merge that takes tombstones out writes the whole store anew, beside the old one.
+      // A merge that drops tombstones rewrites the entire store while the old files still exist.
       expect(highest).toBeLessThan(2.5);
       expect(engine.stats().keys).toBe(KEYS + 10);
       await engine.close();
     });
   });
 
-  it("comes back to its bound in a store that was left without merges", async () => {
+  it("returns to its bound in a store that was written without merges", async () => {
     await inTempDir(async (dir) => {
       const manual = await open(hashlogModule, dir, {
         settings: { ...settings, autoMerge: false },
@@ -92,7 +92,7 @@ describe("space amplification", () => {
     });
   });
 
-  it("tells the beginning and the end of each merge, in pairs", async () => {
+  it("is bounded by merges that each report one begin and one end event", async () => {
     await inTempDir(async (dir) => {
       const events: EngineEvent[] = [];
       const onEvent = (event: EngineEvent) => events.push(event);
@@ -116,7 +116,7 @@ describe("space amplification", () => {
     });
   });
 
-  it("refuses a bound for merges that are switched off", async () => {
+  it("cannot be given a bound when automatic merges are disabled", async () => {
     await inTempDir(async (dir) => {
       const contradictory = { autoMerge: false, spacePercentMax: 200 };
       await expect(open(hashlogModule, dir, { settings: contradictory })).rejects.toMatchObject({

@@ -1,5 +1,5 @@
-// A merge of some of the segments keeps a tombstone as long as another segment may hold a
-// superseded record of its key, and drops it when none can.
+// A partial merge keeps a tombstone as long as another segment may hold a superseded record of its
+// key, and drops it otherwise.
 
 import { describe, expect, it } from "vitest";
 import type { MergeContext } from "../../../engines/hashlog/merge-output.ts";
@@ -34,7 +34,7 @@ class TestStore {
     this.table = new SegmentTable(this.options, []);
   }
 
-  /** A listed segment of records [kind, sequence, key]; nothing in it is live. */
+  /** Adds a segment with the given [kind, sequence, key] records, none of which is live. */
   add(records: readonly TestRecord[]): Segment {
     const segment = this.table.append(Math.min(...records.map(([, sequence]) => sequence)));
     const buffer = createRecordBuffer(4096);
@@ -52,7 +52,7 @@ class TestStore {
     return segment;
   }
 
-  /** Sequences of the tombstones that a merge of the victims leaves in their place. */
+  /** Merges the given segments, and returns the sequence numbers of the surviving tombstones. */
   tombstonesAfterMerge(victims: readonly Segment[]): number[] {
     const { options, table, versions } = this;
     const { sizeBytes, id, file } = this.#active!;
@@ -99,11 +99,26 @@ const { put, delete: remove } = RecordKind;
 
 describe("tombstones in a merge", () => {
   it.each<[string, readonly TestRecord[][], readonly number[], readonly number[]]>([
-    ["an older record stands elsewhere", [[[put, 10, "key"]], [[remove, 20, "key"]]], [1], [20]],
-    ["older ones are victims, too", [[[put, 10, "key"]], [[remove, 20, "key"]]], [0, 1], []],
-    ["only later records stand elsewhere", [[[remove, 20, "key"]], [[put, 30, "x"]]], [0], []],
     [
-      "some are younger than what stands elsewhere",
+      "are kept if an older record is in another segment",
+      [[[put, 10, "key"]], [[remove, 20, "key"]]],
+      [1],
+      [20],
+    ],
+    [
+      "are dropped if all older records are merged too",
+      [[[put, 10, "key"]], [[remove, 20, "key"]]],
+      [0, 1],
+      [],
+    ],
+    [
+      "are dropped if the other segments are all newer",
+      [[[remove, 20, "key"]], [[put, 30, "x"]]],
+      [0],
+      [],
+    ],
+    [
+      "are kept only if they are newer than a record in another segment",
       [
         [[put, 10, "key"]],
         [
@@ -115,7 +130,7 @@ describe("tombstones in a merge", () => {
       [1],
       [20, 21],
     ],
-  ])("when %s", async (_name, segments, victims, expected) => {
+  ])("%s", async (_name, segments, victims, expected) => {
     await inTempDir(async (dir) => {
       const store = new TestStore(dir);
       const listed = segments.map((records) => store.add(records));

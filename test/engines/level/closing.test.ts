@@ -1,6 +1,6 @@
-// Closing while something is under way, and what nobody refers to. After segfault-test,
-// cleanup-hanging-iterators-test, iterator-gc-test, clear-gc-test and chained-batch-gc-test of
-// classic-level.
+// Tests closing a database while operations are pending, and garbage collection of unreferenced
+// objects. Modelled on segfault-test, cleanup-hanging-iterators-test, iterator-gc-test,
+// clear-gc-test and chained-batch-gc-test of classic-level.
 
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -27,7 +27,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   "batch() with sync": (db) => db.batch().del("key").write({ sync: true }),
   "clear()": (db) => db.clear(),
   "compactRange()": (db) => db.compactRange("a", "z"),
-  "all of them": (db) =>
+  "mix of all these calls": (db) =>
     Promise.all(
       Object.values(CALLS)
         .slice(0, -1)
@@ -36,7 +36,7 @@ const CALLS: Readonly<Record<string, Call>> = {
 };
 
 describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
-  describe.each(["os", "group"] as const)("at %s", (durability) => {
+  describe.each(["os", "group"] as const)("at durability %s", (durability) => {
     it.each(Object.entries(CALLS))("waits for a pending %s", async (_name, call) => {
       await withLevel(engine, { durability }, async (db) => {
         await db.put("key", "value");
@@ -50,7 +50,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
     });
   });
 
-  it("closes iterators and snapshots that were left open, in whatever state", async () => {
+  it("closes iterators and snapshots that were left open, in any state", async () => {
     await withLevel(engine, {}, async (db) => {
       await fill(db, 5);
       const snapshot = db.snapshot();
@@ -75,7 +75,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
     });
   });
 
-  it("leaves no snapshot of the engine open, and an iterator neither", async () => {
+  it("releases every engine snapshot, including those of iterators", async () => {
     const counted = await countSnapshots(engine);
     await withLevel(engine, { engine: counted.module }, async (db) => {
       await fill(db, 10);
@@ -96,7 +96,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
     });
   });
 
-  it("ends an iteration that goes on and on", async () => {
+  it("ends an endless iteration", async () => {
     await withLevel(engine, {}, async (db) => {
       await fill(db, 5000);
       const iterator = db.iterator();
@@ -110,7 +110,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
     });
   });
 
-  it("a database lives as long as its iterator, a batch until it is written", async () => {
+  it("works after garbage collection during an iteration, a batch and a clear", async () => {
     setFlagsFromString("--expose-gc");
     const collectGarbage = runInNewContext("gc") as () => void;
     const iterator = await unreferenced(engine);
@@ -128,7 +128,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
   });
 });
 
-/** The engine's module, and how many snapshots are open in what it opened. */
+/** Wraps the engine's module to count the snapshots that are open. */
 async function countSnapshots(
   name: string,
 ): Promise<{ readonly module: EngineModule; open(): number }> {
@@ -152,7 +152,7 @@ async function countSnapshots(
   return { module: { ...module, open }, open: () => count };
 }
 
-/** An iterator whose database nobody else refers to. */
+/** Returns an iterator that holds the only reference to its database. */
 async function unreferenced(
   engine: string,
 ): Promise<AbstractIterator<RingbenchLevel, string, string>> {
@@ -166,7 +166,7 @@ async function fill(db: RingbenchLevel, count: number): Promise<void> {
   await db.batch(keys.map((key) => ({ type: "put", key, value: `value ${key}` })));
 }
 
-/** The batch is written, and nobody refers to it. */
+/** Starts writing a batch without keeping a reference to it. */
 function writeMany(db: RingbenchLevel): Promise<void> {
   const batch = db.batch();
   for (let i = 0; i < 1000; i++) batch.put(`more ${i}`, "value");

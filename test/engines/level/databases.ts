@@ -1,4 +1,4 @@
-// The engines below the databases under test, and how tests open one.
+// Helpers that open a RingbenchLevel database on each engine under test.
 
 import path from "node:path";
 import { expect } from "vitest";
@@ -9,12 +9,12 @@ import {
 } from "../../../engines/level/level.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 
-/** The engines of our own, by name. */
+/** The names of the built-in engines. */
 export const LEVEL_ENGINES = ["hashlog", "memory", "lsm"] as const;
 
 type Options<K, V> = Partial<RingbenchLevelOptions<K, V>>;
 
-/** Runs with an open database whose files are in memory, and closes it whatever happens. */
+/** Calls `run` with an open database on an in-memory file system, and always closes it. */
 export async function withLevel<T, K = string, V = string>(
   engine: string,
   options: Options<K, V>,
@@ -30,9 +30,7 @@ export async function withLevel<T, K = string, V = string>(
   }
 }
 
-/**
- * Returns why the database does not open: the cause that abstract-level gives. Fails when it opens.
- */
+/** Expects the database to fail to open, and returns the cause that abstract-level reports. */
 export async function openFailure(
   location: string,
   options: RingbenchLevelOptions<string, string>,
@@ -45,12 +43,12 @@ export async function openFailure(
   return error.cause as LevelError;
 }
 
-/** What it throws. Fails when it throws nothing. */
+/** Returns the error that `run` throws, and fails the test if it does not throw. */
 export async function failure(run: () => unknown): Promise<LevelError> {
   try {
     await run();
   } catch (error) {
     return error as LevelError;
   }
-  return expect.fail("it was to fail");
+  return expect.fail("expected the call to throw");
 }

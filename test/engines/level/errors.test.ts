@@ -1,4 +1,4 @@
-// Errors of the engine in the words of Level, with the engine's own as their cause.
+// Engine errors are translated to Level error codes, with the engine's error as the cause.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -12,7 +12,7 @@ import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
 const LOCATION = path.resolve("level");
 
 describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
-  it("damage is LEVEL_CORRUPTION, with the file and the offset in the cause", async () => {
+  it("corruption is LEVEL_CORRUPTION, with the file and the offset in the cause", async () => {
     const fileSystem = new MemoryFileSystem();
     const db = new RingbenchLevel(LOCATION, { engine, fileSystem });
     await db.put("key", "a value to be found");
@@ -23,9 +23,9 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
       await broken.open();
       await broken.get("key");
     });
-    // It may find the damage again when it closes, and lets go of the folder all the same.
+    // Closing may hit the corruption again, but still releases the folder.
     await broken.close().catch(() => broken.close());
-    // An engine that reads all of it when it opens does not open.
+    // An engine that reads all its data at startup already fails to open.
     const cause = error.code === "LEVEL_DATABASE_NOT_OPEN" ? (error.cause as Error) : error;
     expect(cause).toMatchObject({ name: "LevelError", code: "LEVEL_CORRUPTION" });
     expect(cause.cause).toBeInstanceOf(EngineError);
@@ -36,7 +36,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("says whether the key or the value is too long, and changes nothing", async () => {
+  it("an oversized key or value gets its own code, and changes nothing", async () => {
     await withLevel(engine, {}, async (db) => {
       const { maxKeyBytes, maxValueBytes } = db.engine.supports;
       const longKey = "k".repeat(maxKeyBytes + 1);
@@ -77,7 +77,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("a full disk is LEVEL_IO_ERROR, and the write may be tried again", async () => {
+  it("a full disk is LEVEL_IO_ERROR, and the write can be retried", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
@@ -91,7 +91,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("a failed sync is LEVEL_IO_ERROR, then LEVEL_READONLY until it is opened again", async () => {
+  it("a failed sync is LEVEL_IO_ERROR, then LEVEL_READONLY until it is reopened", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
@@ -110,7 +110,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     });
   });
 
-  it("refuses a snapshot of another database", async () => {
+  it("a snapshot of another database is LEVEL_NOT_SUPPORTED", async () => {
     await withLevel(engine, {}, async (db) => {
       await withLevel(engine, {}, async (other) => {
         const snapshot = other.snapshot();
@@ -130,7 +130,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
   });
 });
 
-/** The files with one bit of the text changed, in the one file that holds it. */
+/** Returns the files with one bit of `text` flipped, in the only file that contains it. */
 function flipBit(files: ReadonlyMap<string, Uint8Array>, text: string): Map<string, Uint8Array> {
   const changed = new Map<string, Uint8Array>();
   let found = 0;
@@ -143,6 +143,6 @@ function flipBit(files: ReadonlyMap<string, Uint8Array>, text: string): Map<stri
     }
     changed.set(name, copy);
   }
-  expect(found, "files that hold the text").toBe(1);
+  expect(found, "the number of files that contain the text").toBe(1);
   return changed;
 }

@@ -1,4 +1,4 @@
-// The example of docs/level.md does what the page says.
+// Runs the example in docs/level.md, and compares its output with the page.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -9,7 +9,7 @@ import { inTempDir } from "../support/stores.ts";
 const PAGE = new URL("../../../docs/level.md", import.meta.url);
 const MODULE = new URL("../../../engines/level/level.ts", import.meta.url);
 
-it("the example of docs/level.md prints what is printed below it", async () => {
+it("the example in docs/level.md prints the output that is shown below it", async () => {
   const page = fs.readFileSync(PAGE, "utf8");
   const [, code] = /```ts\n([\s\S]*?)```/.exec(page) ?? [];
   const [, output] = /It prints\n\n```text\n([\s\S]*?)```/.exec(page) ?? [];

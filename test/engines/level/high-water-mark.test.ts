@@ -1,4 +1,4 @@
-// Goal: `nextv` holds as much in memory as that of classic-level does.
+// Checks that `nextv` limits the size of a page as classic-level does.
 
 import { describe, expect, test } from "vitest";
 import { LEVEL_ENGINES, withLevel } from "./databases.ts";

@@ -1,4 +1,5 @@
-// Opening and not opening. After mkdir-test, lock-test and location-test of classic-level.
+// Tests opening a database, and the ways in which that can fail. Modelled on mkdir-test, lock-test
+// and location-test of classic-level.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,7 +14,7 @@ import { LEVEL_ENGINES, openFailure } from "./databases.ts";
 const NOT_OPEN = "LEVEL_DATABASE_NOT_OPEN";
 
 describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
-  it("makes the folder, with those above it, and keeps what was written", async () => {
+  it("creates its folder and the parent folders, and keeps its data on reopen", async () => {
     await inTempDir(async (dir) => {
       const location = path.join(dir, "above", "data");
       const db = new RingbenchLevel(location, { engine });
@@ -28,7 +29,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("makes nothing without createIfMissing", async () => {
+  it("creates nothing if createIfMissing is false", async () => {
     await inTempDir(async (dir) => {
       const location = path.join(dir, "above", "data");
       const cause = await openFailure(location, { engine, createIfMissing: false });
@@ -39,7 +40,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("with errorIfExists refuses data, and leaves them as they were", async () => {
+  it("rejects an existing store with errorIfExists, and leaves it unchanged", async () => {
     await inTempDir(async (dir) => {
       const location = path.join(dir, "data");
       const first = new RingbenchLevel(location, { engine, errorIfExists: true });
@@ -52,7 +53,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("is locked for a second one in this process", async () => {
+  it("cannot be opened twice in one process", async () => {
     await inTempDir(async (location) => {
       const db = new RingbenchLevel(location, { engine });
       await db.open();
@@ -66,7 +67,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("is locked for another process", async () => {
+  it("cannot be opened by another process while it is open", async () => {
     await inTempDir(async (location) => {
       const db = new RingbenchLevel(location, { engine });
       await db.open();
@@ -84,7 +85,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("says what the engine says of an option or a folder that it cannot use", async () => {
+  it("passes on the engine's message for an invalid option or a foreign folder", async () => {
     await inTempDir(async (dir) => {
       const option = await openFailure(path.join(dir, "a"), {
         engine,
@@ -100,8 +101,8 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
   });
 });
 
-describe("the engine of a database", () => {
-  it("must be given, and the location too", () => {
+describe("the engine option", () => {
+  it("is required, as is the location", () => {
     const create = (location: unknown, options: unknown) =>
       new RingbenchLevel(location as string, options as { engine: string });
     for (const location of ["", undefined, 1]) {
@@ -112,7 +113,7 @@ describe("the engine of a database", () => {
     }
   });
 
-  it("may be one of the user's own; the manifest says what that one can", async () => {
+  it("may be a user's module, whose manifest determines db.supports", async () => {
     await inTempDir(async (location) => {
       const hashlog = await loadEngine("hashlog");
       const plain = {
@@ -133,25 +134,25 @@ describe("the engine of a database", () => {
     });
   });
 
-  it("is refused by its name when it cannot do what the manifest promised", async () => {
+  it("is rejected if the named engine is missing a required capability", async () => {
     await inTempDir(async (location) => {
       const cause = await openFailure(location, { engine: "null" });
       expect(cause.code).toBe("LEVEL_NOT_SUPPORTED");
-      expect(cause.message).toContain("engine null lacks persistent");
+      expect(cause.message).toContain("engine null does not support persistent");
     });
   });
 
-  it("is refused when there is none of that name", async () => {
+  it("is rejected if no engine has that name", async () => {
     await inTempDir(async (location) => {
       const cause = await openFailure(location, { engine: "hashlgo" });
       expect(cause).toBeInstanceOf(LevelError);
       expect(cause.code).toBe("LEVEL_NOT_SUPPORTED");
-      expect(cause.message).toContain('no engine "hashlgo"; there are hashlog');
+      expect(cause.message).toContain('unknown engine "hashlgo"; use one of hashlog');
     });
   });
 });
 
-/** Every file of the folder with its bytes. */
+/** Returns the contents of every file in the folder, in hexadecimal, by name. */
 function digest(dir: string): Record<string, string> {
   const names = fs.readdirSync(dir).sort();
   return Object.fromEntries(

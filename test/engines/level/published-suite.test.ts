@@ -1,5 +1,5 @@
-// The suite that abstract-level publishes, unchanged, on the engines of our own: all of it passes,
-// with every optional feature on. It opens a thousand databases, so all of it is nightly.
+// Runs abstract-level's published test suite, unchanged, on the built-in engines. All of it must
+// pass with every optional feature enabled. It opens a thousand databases, so it runs only nightly.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -10,15 +10,15 @@ import { LEVEL_ENGINES, withLevel } from "./databases.ts";
 import { runPublishedSuite } from "./published-suite.ts";
 
 /**
- * What abstract-level 3.1.1 asserts on classic-level 3.0.0, which has every optional feature too:
- * fewer of ours means that a feature was switched off.
+ * The number of assertions that abstract-level 3.1.1 makes on classic-level 3.0.0, which also has
+ * every optional feature. A lower count means that one of our features was disabled.
  */
 const ASSERTIONS = 5168;
 
-/** Small: half of the thousand databases stay open to the end. */
+/** The cache is small because half of the thousand databases stay open until the end. */
 const cacheBytes = 256 * 1024;
 
-/** Where the files are, and the level: at `group`, unlike `os`, writes answer by a promise. */
+/** The file location and the durability. At `group`, unlike `os`, writes return a promise. */
 const CASES = [
   ["memory", "os"],
   ["memory", "group"],
@@ -28,7 +28,7 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 describe.each(LEVEL_ENGINES)("abstract-level/test on %s", (engine) => {
   it.runIf(isNightly).each(CASES)(
-    "nightly: passes as a whole, files in %s, at %s",
+    "nightly: passes completely with %s files, at durability %s",
     async (files, durability) => {
       await inTempDir(async (dir) => {
         let count = 0;
@@ -47,7 +47,7 @@ describe.each(LEVEL_ENGINES)("abstract-level/test on %s", (engine) => {
     },
   );
 
-  it("has every optional feature on", async () => {
+  it("has every optional feature enabled", async () => {
     await withLevel(engine, {}, async ({ supports }) => {
       expect(supports).toMatchObject({
         implicitSnapshots: true,

@@ -1,5 +1,5 @@
-// Runs the test suite that abstract-level publishes, as it is in the package, on a database of
-// ours, and counts what it says.
+// Runs abstract-level's published test suite, unchanged, on a RingbenchLevel database, and counts
+// the results.
 
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
@@ -11,12 +11,12 @@ import type { RingbenchLevel } from "../../../engines/level/level.ts";
 export interface SuiteResult {
   readonly tests: number;
   readonly passed: number;
-  /** One line for each assertion that failed: its test, what was expected, and where. */
+  /** One line per failed assertion, with its test, the expected value and the source location. */
   readonly failures: readonly string[];
   readonly skipped: number;
 }
 
-/** A row of tape's results, as far as it is read here. */
+/** The fields of a tape result row that are used here. */
 interface Row {
   readonly type: "test" | "assert" | "end";
   readonly id?: number;
@@ -30,10 +30,10 @@ interface Row {
   readonly error?: unknown;
 }
 
-/** Opens a database at a place of its own, with what a test asks for. */
+/** Creates a database in a new location, with the options that a test passes. */
 export type Factory = (options?: object) => RingbenchLevel;
 
-/** Runs all of it, on the databases themselves and on sublevels of them, and closes them. */
+/** Runs the entire suite, on databases and on their sublevels, and then closes the databases. */
 export async function runPublishedSuite(create: Factory): Promise<SuiteResult> {
   const databases: RingbenchLevel[] = [];
   const harness = tape.createHarness();
@@ -58,7 +58,7 @@ export async function runPublishedSuite(create: Factory): Promise<SuiteResult> {
     else failures.push(describe(names.get(row.test), row));
   });
   await once(rows, "end");
-  // Tests of sublevels close the sublevel alone; one of a failing close leaves it failing.
+  // Sublevel tests close only the sublevel, and one test leaves a database whose close fails.
   await Promise.allSettled(databases.map((database) => database.close()));
   return { tests: names.size, passed, failures, skipped };
 }

@@ -1,5 +1,5 @@
-// Random calls on a database and on a plain list of records: the answers are the same. Iterators
-// with every bound, direction and limit, seeks in between, snapshots, deletion of ranges.
+// Runs random calls on a database and on a simple model, and expects the same results. The calls
+// include iterators with every bound, direction and limit, seeks, snapshots and range deletes.
 
 import type { AbstractSnapshot } from "abstract-level";
 import { describe, expect, it } from "vitest";
@@ -14,12 +14,12 @@ type Query = Range & { reverse?: boolean; limit?: number };
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 200 : 3;
 const STEPS = 400;
-/** More than a cursor's first chunk, so that chunks, probes and seeks meet. */
+/** More keys than fit in a cursor's first chunk, so that seeks cross chunk boundaries. */
 const KEYS = 1500;
 const TEXTS = ["", "\u0000", "a", "zz", "ü", "€", "\u{1F600}", "\uFFFF", "key ".repeat(20)];
 
 describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
-  it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("agrees with a list, seed %d", (seed) =>
+  it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("matches the model, seed %d", (seed) =>
     withLevel(engine, { cacheBytes: 256 * 1024 }, async (db) => {
       const run = new Run(db, seeded(seed * 7919));
       await run.fill();
@@ -116,7 +116,7 @@ class Run {
     expect(await this.#db.has(keys[0]!, options), label).toBe(found[0]);
   }
 
-  /** Reads in pieces, with seeks and writes in between, as of where the iterator began. */
+  /** Iterates in steps, with seeks and writes in between, and expects the state at its creation. */
   async #iterate(label: string): Promise<void> {
     const query = this.#query(KEYS);
     const { options, records } = this.#source();
@@ -165,7 +165,7 @@ class Run {
     expect(await iterator.all(), `${label}, all of ${mode}`).toEqual(tail);
   }
 
-  /** Reads now, or from the snapshot. */
+  /** Chooses whether to read the current state or the snapshot. */
   #source(): { options: { snapshot?: AbstractSnapshot }; records: Map<string, string> } {
     if (this.#snapshot === undefined || this.#random(2) === 0) {
       return { options: {}, records: this.#records };
@@ -203,7 +203,7 @@ function upTo(key: string): Range {
   return { lte: key };
 }
 
-/** abstract-level: `gte` and `lte` win over `gt` and `lt`. */
+/** In abstract-level, `gte` and `lte` take precedence over `gt` and `lt`. */
 function isWithin(key: string, range: Range): boolean {
   const bytes = Buffer.from(key);
   const side = (bound: string) => Buffer.compare(bytes, Buffer.from(bound));

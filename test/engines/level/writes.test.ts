@@ -1,5 +1,5 @@
-// What a write and a read promise beside what the published suite asks: how safe a write is, whose
-// the bytes are, what becomes of text, and that long work lets others have a turn.
+// Tests guarantees that abstract-level's published suite does not cover: durability of writes,
+// ownership of buffers, text encoding, and yielding to the event loop during long operations.
 
 import { describe, expect, it } from "vitest";
 import type { RingbenchLevel } from "../../../engines/level/level.ts";
@@ -18,7 +18,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       "put in a sublevel": (db, sync) => db.sublevel("x").put("a", "1", { sync } as object),
     };
 
-  it.each(Object.entries(syncCalls))("%s with sync is synced at any level", async (_, call) => {
+  it.each(Object.entries(syncCalls))("syncs a %s with sync: true at any level", async (_, call) => {
     for (const durability of ["memory", "os"] as const) {
       await withLevel(engine, { durability }, async (db) => {
         await db.put("a", "0");
@@ -32,7 +32,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     }
   });
 
-  it("sync costs nothing more where every write is synced", async () => {
+  it("adds no extra sync for sync: true at durability sync", async () => {
     await withLevel(engine, { durability: "sync" }, async (db) => {
       const before = db.engine.stats().syncs!;
       await db.put("a", "1", { sync: true });
@@ -40,7 +40,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("takes what it needs of its arguments at once", async () => {
+  it("copies its arguments before a call returns", async () => {
     await withLevel<void, Uint8Array, Uint8Array>(engine, { ...BINARY }, async (db) => {
       const key = Buffer.from("b");
       const value = Buffer.from("1");
@@ -60,9 +60,9 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("hands out bytes that belong to the caller", async () => {
+  it("returns buffers that the caller owns", async () => {
     await withLevel<void, Uint8Array, Uint8Array>(engine, { ...BINARY }, async (db) => {
-      // Several chunks of a cursor, which are in one memory.
+      // Enough keys for several cursor chunks, which reuse one buffer.
       const keys = Array.from({ length: 2000 }, (_, i) => Buffer.from(`key ${10_000 + i}`));
       for (const key of keys) await db.put(key, Buffer.from(`value of ${key}`));
       const expected = keys.flatMap((key) => [String(key), `value of ${key}`]);
@@ -85,16 +85,18 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("keeps text as UTF-8, of any length", async () => {
+  it("stores text of any length as UTF-8", async () => {
     await withLevel(engine, {}, async (db) => {
       const units = ["x", "ü", "€", "\u{1F600}"];
       const lengths = [0, 1, 255, 256, 257, 5461, 5462, 16_383, 16_384, 16_385];
       const texts = units.flatMap((unit) => lengths.map((length) => unit.repeat(length)));
-      texts.push("\uFEFFwith a mark", "\u0000", "a\u0000b");
+      texts.push("\uFEFFwith a byte order mark", "\u0000", "a\u0000b");
       for (const text of texts) {
         const key = text.slice(0, 16_000);
         await db.put(key, text);
-        expect(db.getSync(key) === text, `${text.length} of ${text.slice(0, 2)}`).toBe(true);
+        expect(db.getSync(key) === text, `${text.length} code units of ${text.slice(0, 2)}`).toBe(
+          true,
+        );
         expect(await db.get(key, { valueEncoding: "buffer" })).toEqual(Buffer.from(text));
         expect((await db.iterator({ gte: key, limit: 1 }).next())![1] === text).toBe(true);
       }
@@ -103,7 +105,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("lets others have a turn during a long iteration and a long clear", async () => {
+  it("yields to the event loop during a long iteration or a long clear", async () => {
     await withLevel(engine, {}, async (db) => {
       const batch = db.batch();
       for (let i = 0; i < 20_000; i++) batch.put(String(i), "");
@@ -121,7 +123,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     });
   });
 
-  it("compactRange() gives back the space of what was deleted", async () => {
+  it("reclaims the space of deleted keys in compactRange()", async () => {
     await withLevel(engine, {}, async (db) => {
       for (let i = 0; i < 500; i++) await db.put(String(i), "x".repeat(1000));
       await db.clear();
@@ -140,7 +142,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
   });
 });
 
-/** How often the event loop came round while the work was done. */
+/** Counts the event-loop ticks that pass while the work runs. */
 async function countTurns(work: () => Promise<unknown>): Promise<number> {
   const { port1, port2 } = new MessageChannel();
   let turns = 0;

@@ -1,5 +1,5 @@
-// Goal: writers wait in order, for as long as something runs that ends their wait, and no longer.
-// Method: the valve alone, with a clock that is set by hand.
+// Checks that writers wait in order, and only while background work is running that can end the
+// wait. BackPressure is tested on its own, with a manual clock.
 
 import { describe, expect, it } from "vitest";
 import type { WriteBatch } from "../../../engines/batch.ts";
@@ -16,7 +16,7 @@ const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };
 interface Valve {
   readonly pressure: BackPressure;
   readonly clock: { now(): number; time: number };
-  /** Stalls as they were told. */
+  /** The stall events that were reported. */
   readonly events: string[];
 }
 
@@ -42,15 +42,15 @@ function waitFor(pressure: BackPressure, key: string): Promise<void> {
 }
 
 describe("back-pressure", () => {
-  it("lets everything through while little waits to be compacted", () => {
+  it("admits every write while the compaction backlog is small", () => {
     const { pressure } = valve();
     pressure.update(IDLE);
     expect(pressure.tryAdmit(2 ** 30)).toBe(true);
     pressure.update({ ...SLOW, isCompacting: false });
-    expect(pressure.tryAdmit(2 ** 30), "nothing runs that could end a wait").toBe(true);
+    expect(pressure.tryAdmit(2 ** 30), "no compaction is running that could end a wait").toBe(true);
   });
 
-  it("lets a share of the compaction's bytes through when it is slow", () => {
+  it("admits a fraction of the compacted bytes while it throttles", () => {
     const { pressure } = valve();
     for (const gauges of [SLOW, { ...IDLE, spareUsage: 0.55, isCompacting: true }]) {
       pressure.update(IDLE);
@@ -67,10 +67,10 @@ describe("back-pressure", () => {
     }
   });
 
-  it("lets less through the more space is taken, and never nothing", () => {
+  it("admits less as space usage grows, but never nothing", () => {
     const { pressure } = valve();
-    const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareShare) => {
-      pressure.update({ ...IDLE, spareUsage: spareShare, isCompacting: true });
+    const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareUsage) => {
+      pressure.update({ ...IDLE, spareUsage, isCompacting: true });
       let bytes = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
@@ -82,7 +82,7 @@ describe("back-pressure", () => {
     for (const [i, share] of expected.entries()) expect(admitted[i]).toBeCloseTo(share, 2);
   });
 
-  it("does not save up credit without bound", () => {
+  it("does not accumulate unlimited credit", () => {
     const { pressure } = valve();
     pressure.update(SLOW);
     for (let step = 0; step < 1000; step++) pressure.credit(10_000);
@@ -91,7 +91,7 @@ describe("back-pressure", () => {
     expect(admitted).toBeLessThanOrEqual(10_100);
   });
 
-  it("stops at many tables of level 0, whatever the credit", () => {
+  it("stops writes when level 0 has too many tables, regardless of credit", () => {
     const { pressure } = valve();
     pressure.update(SLOW);
     pressure.credit(10_000);
@@ -102,7 +102,7 @@ describe("back-pressure", () => {
     expect(pressure.tryAdmit(1)).toBe(true);
   });
 
-  it("keeps the order of those who wait, and counts their time once", async () => {
+  it("resumes waiting writes in order, and counts their stall time once", async () => {
     const { pressure, clock, events } = valve();
     pressure.update(STOP);
     const done: string[] = [];
@@ -128,7 +128,7 @@ describe("back-pressure", () => {
     expect(events).toEqual(["stall begin 1", "stall end 1"]);
   });
 
-  it("tells each its own error, and goes on with the next", async () => {
+  it("rejects only the write that failed, and continues with the next", async () => {
     const { pressure } = valve();
     const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
     pressure.resume((batch) => {
@@ -139,7 +139,7 @@ describe("back-pressure", () => {
     expect(await results[1]).toBeUndefined();
   });
 
-  it("refuses all who wait when what they wait for fails", async () => {
+  it("rejects all waiting writes when the background work fails", async () => {
     const { pressure, clock } = valve();
     const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
     clock.time += 40;
@@ -148,7 +148,7 @@ describe("back-pressure", () => {
     expect([pressure.stallNs, pressure.hasWaiting]).toEqual([40, false]);
   });
 
-  it("keeps what it needs of a write that waits", async () => {
+  it("copies the key and value of a waiting write", async () => {
     const { pressure } = valve();
     const key = bytes("key");
     const wait = pressure.wait((batch) => batch.put(key, key));

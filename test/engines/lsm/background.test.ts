@@ -1,6 +1,6 @@
-// Goal: the thread of the first flush has started before the flush needs it, and a store that never
-// flushes has none. Method: writes with a turn of the event loop after each, in which Node reports
-// a new thread.
+// Checks that the worker thread starts before the first flush needs it, and that a store that never
+// flushes starts no thread. Each write is followed by an event-loop tick, in which Node reports any
+// new thread.
 
 import path from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -9,10 +9,10 @@ import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machi
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
-/** The memtable takes about 60 of these. */
+/** The memtable holds about 60 of these values. */
 const VALUE = new Uint8Array(1000);
 
-/** Returns after how many writes a thread and a flush began; undefined if they did not. */
+/** Returns the number of writes after which the thread and the first flush started, if they did. */
 async function beginnings(dir: string, writes: number) {
   const began: { thread?: number; flush?: number } = {};
   let written = 0;
@@ -39,7 +39,7 @@ async function beginnings(dir: string, writes: number) {
   return began;
 }
 
-describe("the thread of lsm", () => {
+describe("the worker thread of lsm", () => {
   it("starts before the first memtable is full", async () => {
     await inTempDir(async (dir) => {
       const { thread, flush } = await beginnings(path.join(dir, "store"), 100);
@@ -48,7 +48,7 @@ describe("the thread of lsm", () => {
     });
   });
 
-  it("leaves it to others to free the blocks of removed files", async () => {
+  it("removes files while they are open, so that another thread frees their blocks", async () => {
     const [open, removedWhileOpen] = [new Set<File>(), new Set<string>()];
     const { openSync, removeSync } = nodeFileSystem;
     vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {

@@ -1,5 +1,6 @@
-// Goal: the cache never holds more than it may, says goodbye to all that it lets go, and lets go of
-// what is not used. Method: random use against a list of what must be there; then real tables.
+// Checks that the block cache stays within its capacity, notifies the owner of every evicted item,
+// and evicts unused items first. It is tested with random operations against a model, and then with
+// real tables.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -13,16 +14,16 @@ import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, seeded } from "../support/stores.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
-/** Remembers what it has, as a table does. */
+/** Tracks its cached items, as a table does. */
 class Owner implements CacheOwner {
   readonly items = new Map<number, CachedItem<number>>();
-  /** Slots that were used since the last eviction that spared them. */
+  /** The evicted slots, in order. */
   evicted: number[] = [];
 
   evict(slot: number): void {
     const item = this.items.get(slot);
     if (item === undefined) throw new Error(`slot ${slot} is not cached`);
-    expect(item.wasUsed, "an item that was used is spared once").toBe(false);
+    expect(item.wasUsed, "a recently used item must get a second chance").toBe(false);
     this.items.delete(slot);
     this.evicted.push(slot);
   }
@@ -39,7 +40,7 @@ function add(cache: BlockCache, owner: Owner, slot: number, sizeBytes: number): 
 }
 
 describe("the block cache", () => {
-  it("is bounded, and in step with its owners, under random use", () => {
+  it("stays bounded, and consistent with its owners, under random use", () => {
     for (const capacityBytes of [0, 1000, 20_000]) {
       const random = seeded(capacityBytes + 1);
       const cache = new BlockCache(capacityBytes);
@@ -66,7 +67,7 @@ describe("the block cache", () => {
     }
   });
 
-  it("keeps what is used while others come and go", () => {
+  it("keeps frequently used items while other items are evicted", () => {
     const cache = new BlockCache(20 * 1128);
     const owner = new Owner();
     for (let slot = 0; slot < 5; slot++) add(cache, owner, slot, 1000);
@@ -79,7 +80,7 @@ describe("the block cache", () => {
     expect(new Set(owner.evicted).size).toBe(480);
   });
 
-  it("gives way when everything was used", () => {
+  it("still evicts an item when all items were recently used", () => {
     const cache = new BlockCache(3 * 1128);
     const owner = new Owner();
     for (let slot = 0; slot < 3; slot++) add(cache, owner, slot, 1000);
@@ -90,8 +91,8 @@ describe("the block cache", () => {
   });
 });
 
-describe("tables behind a cache", () => {
-  it("count blocks, indexes and filters, and read right whatever is evicted", () => {
+describe("tables that share a block cache", () => {
+  it("charge it for blocks, indexes and filters, and read correctly despite evictions", () => {
     const fileSystem = new MemoryFileSystem();
     const key = (table: number, i: number) => bytes(`${table}:${String(i).padStart(4, "0")}`);
     const random = seeded(11);
@@ -110,7 +111,8 @@ describe("tables behind a cache", () => {
         tables[t]!.get(wanted, hashKey(wanted), Number.POSITIVE_INFINITY, seeker);
         const { valueStart, valueLength } = seeker.inBlock;
         const value = seeker.block.subarray(valueStart, valueStart + valueLength);
-        if (Buffer.compare(value, wanted) !== 0) expect.fail(`step ${step}: a wrong value`);
+        if (Buffer.compare(value, wanted) !== 0)
+          expect.fail(`step ${step}: get returned a wrong value`);
         most = Math.max(most, cache.usedBytes);
       }
       const { filterLength } = tables[0]!.metadata;
@@ -124,7 +126,7 @@ describe("tables behind a cache", () => {
         );
       }
       for (const table of tables) table.close();
-      expect(cache.usedBytes, "closed tables leave nothing").toBe(0);
+      expect(cache.usedBytes, "closed tables must leave nothing in the cache").toBe(0);
     }
   });
 });

@@ -1,6 +1,6 @@
-// Goal: a block gives back its entries, whole and one by one, whatever they have in common.
-// Method: random entries with shared prefixes and many versions of a key, against a search
-// through the list.
+// Checks that a block returns its entries, both by full decoding and by point lookup, whatever
+// prefixes they share. Random entries with shared prefixes and many versions per key are compared
+// with a linear search.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -13,11 +13,12 @@ import {
 import { bytes, seeded } from "../support/stores.ts";
 import { type Entry, put, randomEntries, randomKey, show, tombstone } from "./entries.ts";
 
-/** Entries from one whole key to the next: block.ts. */
+/** The number of entries between restart points, which store a full key (see block.ts). */
 const RESTART_INTERVAL = 16;
-/** Ages need more than 32 bits. */
+/** The base sequence number of the block, chosen to need more than 32 bits. */
 const BASE = 2 ** 33 + 17;
 
+/** Returns the entry's age as a block stores it: its sequence relative to the base, or 0. */
 function ageOf({ sequence }: Entry): number {
   return sequence === 0 ? 0 : sequence - BASE + 1;
 }
@@ -69,7 +70,7 @@ function expectFound(
   expect(seeker.age, what).toBe(ageOf(expected));
 }
 
-/** The oldest version of some keys has lost its sequence. */
+/** Zeroes the sequence number of the oldest version of some keys, as a compaction does. */
 function aged(entries: readonly Entry[], random: (below: number) => number): Entry[] {
   return entries.map((entry, i) => {
     const next = entries[i + 1];
@@ -79,7 +80,7 @@ function aged(entries: readonly Entry[], random: (below: number) => number): Ent
 }
 
 describe("a block", () => {
-  it("holds what was put in, and finds it, whatever the keys have in common", () => {
+  it("decodes and finds every entry, whatever prefixes the keys share", () => {
     const builder = new BlockBuilder();
     for (let seed = 1; seed <= 60; seed++) {
       const random = seeded(seed);
@@ -98,7 +99,7 @@ describe("a block", () => {
     }
   });
 
-  it("finds every version of a key that fills several restarts", () => {
+  it("finds every version of a key that spans several restart intervals", () => {
     const count = RESTART_INTERVAL * 5 + 3;
     for (const before of [0, 1, RESTART_INTERVAL - 1, RESTART_INTERVAL]) {
       const smaller = Array.from({ length: before }, (_, i) =>
@@ -120,7 +121,7 @@ describe("a block", () => {
     }
   });
 
-  it("takes the largest key, the empty one, and a value beyond 16 KiB", () => {
+  it("stores the longest key, the empty key, and a value over 16 KiB", () => {
     const largest = new Uint8Array(65_535).fill(0xff);
     const entries = [
       put(new Uint8Array(0), BASE, new Uint8Array(70_000).fill(7)),

@@ -1,5 +1,5 @@
-// Goal: the filter never says no to a key that is there, and yes to others as often as its formula
-// says, within a fifth. Method: counted, for filters alone and for the whole engine.
+// Checks that the filter has no false negatives, and that its false-positive rate is within 20% of
+// the formula. The rate is measured for filters on their own and for the engine.
 
 import { describe, expect, it } from "vitest";
 import { buildBloomFilter, getBloomProbeCount, mayContain } from "../../../engines/lsm/bloom.ts";
@@ -11,7 +11,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 const KEYS = 30_000;
 const ABSENT = 200_000;
-/** A filter consists of lines: bloom.ts. */
+/** A filter is divided into cache lines (see bloom.ts). */
 const LINE_BYTES = 64;
 const LINE_BITS = LINE_BYTES * 8;
 const TOLERANCE = 0.2;
@@ -21,8 +21,9 @@ function hashesOf(prefix: string, count: number): Uint32Array {
 }
 
 /**
- * The rate of a filter in lines of `LINE_BITS` (Putze, Sanders, Singler, WEA 2007, section 3):
- * over the keys that a line may have by chance, how many of its bits are set.
+ * Returns the false-positive rate of a blocked Bloom filter with lines of `LINE_BITS` (Putze,
+ * Sanders, Singler, WEA 2007, section 3): the rate of one line, averaged over the Poisson
+ * distribution of the number of keys in a line.
  */
 function expectedRate(bitsPerKey: number, probes: number): number {
   const mean = LINE_BITS / bitsPerKey;
@@ -36,7 +37,7 @@ function expectedRate(bitsPerKey: number, probes: number): number {
   return rate;
 }
 
-/** The rate of a filter that is one line (B. Bloom, 1970): lines of their own cannot be better. */
+/** The rate of a classic Bloom filter (B. Bloom, 1970), which a blocked filter cannot beat. */
 function classicRate(bitsPerKey: number, probes: number): number {
   return (1 - Math.exp(-probes / bitsPerKey)) ** probes;
 }
@@ -46,14 +47,14 @@ describe("a Bloom filter", () => {
   const absent = hashesOf("other", ABSENT);
 
   it.each([4, 8, 10, 16])(
-    "at %i bits a key has no false negatives, and the rate it should",
+    "has no false negatives, and the expected false-positive rate, at %i bits per key",
     (bits) => {
       const filter = buildBloomFilter(present, bits);
       const probes = getBloomProbeCount(bits);
       expect(filter.length * 8).toBeGreaterThanOrEqual(KEYS * bits);
       expect(filter.length * 8).toBeLessThan(KEYS * bits + LINE_BYTES * 8);
       for (const hash of present) {
-        if (!mayContain(filter, probes, hash)) expect.fail(`hash ${hash} is there`);
+        if (!mayContain(filter, probes, hash)) expect.fail(`false negative for hash ${hash}`);
       }
       let positives = 0;
       for (const hash of absent) if (mayContain(filter, probes, hash)) positives++;
@@ -65,7 +66,7 @@ describe("a Bloom filter", () => {
     },
   );
 
-  it("is empty without bits or keys, and works for a single key", () => {
+  it("is empty for zero bits or no keys, and works for a single key", () => {
     expect(buildBloomFilter(present, 0)).toHaveLength(0);
     expect(buildBloomFilter(new Uint32Array(0), 10)).toHaveLength(0);
     const one = buildBloomFilter(Uint32Array.of(0xffff_ffff), 10);
@@ -81,8 +82,8 @@ describe("a Bloom filter", () => {
   });
 });
 
-describe("lsm with 10 bits a key", () => {
-  it("sees the rate of the formula for absent keys between those that are there", async () => {
+describe("lsm with 10 filter bits per key", () => {
+  it("has the expected false-positive rate for absent keys between existing ones", async () => {
     const fileSystem = new MemoryFileSystem();
     const settings = { filterBitsPerKey: 10 };
     const options = { fileSystem, settings, cacheBytes: 16 * 1024 * 1024 };
@@ -93,7 +94,7 @@ describe("lsm with 10 bits a key", () => {
     const before = engine.stats();
     for (let i = 0; i < ABSENT; i++) {
       const between = key((i % (KEYS - 1)) * 10 + 1 + Math.floor(i / KEYS));
-      if (engine.get(between) !== undefined) expect.fail(`${i} is absent`);
+      if (engine.get(between) !== undefined) expect.fail(`lookup ${i} found a key that is absent`);
     }
     const { filterChecks = 0, filterFalsePositives = 0 } = engine.stats();
     const checks = filterChecks - before.filterChecks!;

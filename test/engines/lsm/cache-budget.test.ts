@@ -1,5 +1,6 @@
-// Goal: the images of tables, the blocks that threads share, and the cache of each thread are never
-// more than the cache of the store. Method: tables, images and threads come and go at random.
+// Checks that the table images (tables unpacked in memory), the blocks shared between threads and
+// the per-thread caches together never exceed the store's cache size. Tables, images and threads
+// are added and removed at random.
 
 import { expect, it } from "vitest";
 import { CacheBudget } from "../../../engines/lsm/cache-budget.ts";
@@ -15,9 +16,9 @@ import { openTable, put, writeTable } from "./entries.ts";
 
 const CACHE_BYTES = 256 * 1024;
 
-it("the parts of a cache are never more than the whole", () => {
+it("table images, shared blocks and per-thread caches together stay within the budget", () => {
   let unpacked = 0;
-  let shared = 0;
+  let stepsWithSharedBlocks = 0;
   for (let seed = 1; seed <= 20; seed++) {
     const random = seeded(seed);
     const fileSystem = new MemoryFileSystem();
@@ -50,15 +51,15 @@ it("the parts of a cache are never more than the whole", () => {
       const bytesOfAll = imagesBytes + sharedBytes + threads * cache.capacityBytes;
       const what = `seed ${seed}, step ${step}, ${threads} threads`;
       expect(bytesOfAll, what).toBeLessThanOrEqual(settings.blockCacheBytes);
-      // Rounding, and a set of frames that is not whole.
+      // The lower bound allows for rounding, and for an incomplete set of shared cache frames.
       expect(bytesOfAll, what).toBeGreaterThan(0.8 * settings.blockCacheBytes);
       expect(cache.usedBytes, what).toBeLessThanOrEqual(cache.capacityBytes);
       if (threads > 1 && images.length > 1) unpacked++;
-      if (sharedBytes > 0) shared++;
+      if (sharedBytes > 0) stepsWithSharedBlocks++;
     }
   }
-  expect(unpacked, "there were images for several threads").toBeGreaterThan(100);
-  expect(shared, "and shared blocks").toBeGreaterThan(100);
+  expect(unpacked, "steps with several images and several threads").toBeGreaterThan(100);
+  expect(stepsWithSharedBlocks, "steps with shared blocks").toBeGreaterThan(100);
 });
 
 function imageOf(fileSystem: MemoryFileSystem, tableId: number): TableImageBuffers {

@@ -1,5 +1,5 @@
-// Goal: a checkpoint is whole or not there: one that fails leaves an empty folder, into which the
-// next can go. Method: an error at one changing call of the file system after the other.
+// Checks that a checkpoint is all or nothing: a failed one leaves an empty folder, which the next
+// attempt can use. An error is injected at each mutating file system call in turn.
 
 import { expect, it } from "vitest";
 import { EngineError } from "../../../engines/errors.ts";
@@ -20,7 +20,7 @@ async function storeOn(fileSystem: FaultyFileSystem) {
 }
 
 it.each(process.env.RINGBENCH_NIGHTLY === "1" ? ["ENOSPC", "EIO"] : ["EIO"])(
-  "a checkpoint of lsm that fails with %s leaves nothing",
+  "an lsm checkpoint that fails with %s leaves an empty folder, and can be retried",
   async (code) => {
     const counted = new FaultyFileSystem({}, new MemoryFileSystem());
     const whole = await storeOn(counted);

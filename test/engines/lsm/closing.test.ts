@@ -1,6 +1,6 @@
-// Goal: a close, or the end of the process, in the middle of background work loses nothing and
-// leaves no file behind; what was asked for before a close does nothing after it. Method: closes
-// at every turn of the inline work; closes while the worker is at it; a process that is killed
+// Checks that closing the engine or killing the process during background work loses no data and
+// leaves no stray files, and that work requested before a close does nothing after it. The engine
+// is closed at each stage of inline work and while the worker is busy, and a process is killed
 // while its worker compacts.
 
 import { spawn } from "node:child_process";
@@ -35,16 +35,16 @@ function codeOf(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-/** Tables that are being written. */
+/** Counts the table files that are not in the manifest yet, because they are being written. */
 function unlisted(dir: string): number {
   return tablesOf(nodeFileSystem, dir).length - levelsByName(nodeFileSystem, dir).size;
 }
 
-describe("lsm closed while it works", () => {
-  it("at any turn of inline work loses nothing, and does nothing later", async () => {
+describe("closing lsm during background work", () => {
+  it("loses nothing at any stage of inline work, and does no I/O afterwards", async () => {
     let closedInWork = 0;
     for (let turns = 0; turns < 72; turns += 2) {
-      const what = `closed after ${turns} turns`;
+      const what = `closed after ${turns} microtasks`;
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({}, memory);
       let running = 0;
@@ -53,12 +53,12 @@ describe("lsm closed while it works", () => {
       };
       const engine = await openTiny(fileSystem, { onEvent });
       await write(engine, 0, WRITES);
-      // Compactions by hand and by themselves, in line for each other.
+      // Manual and automatic compactions queue behind each other.
       const asked = [0, 1, 2].map(() => codeOf(engine.compact()));
       for (let turn = 0; turn < turns; turn++) await undefined;
       if (running > 0) closedInWork++;
       await engine.close();
-      expect(running, `${what}: events that never end`).toBe(0);
+      expect(running, `${what}: events that began but did not end`).toBe(0);
       const { operations } = fileSystem;
       for (const code of await Promise.all(asked)) {
         expect(["done", "ENGINE_CLOSED"], what).toContain(code);
@@ -74,7 +74,7 @@ describe("lsm closed while it works", () => {
     expect(closedInWork).toBeGreaterThan(10);
   });
 
-  it("on the worker loses nothing, leaves nothing, and lets the thread go", async () => {
+  it("on the worker thread loses nothing, and leaves no stray files", async () => {
     let closedInWork = 0;
     let cutOff = 0;
     for (const writes of [80, 150, 400, 700]) {
@@ -90,15 +90,15 @@ describe("lsm closed while it works", () => {
         const engine = await openTiny(nodeFileSystem, options);
         await write(engine, 0, writes);
         const asked = codeOf(engine.compact());
-        // The close comes in while a compaction is at work, or when there is nothing more to do.
+        // Wait until a compaction is running, or until there is nothing left to do.
         await Promise.race([begun, asked]);
-        // A sync waits for the device; meanwhile the worker has begun a table of its own.
+        // Each flush waits for the device, which gives the worker time to start a table.
         for (let i = 0; i < 100 && running > 0 && unlisted(dir) === 0; i++) await engine.flush();
         cutOff += unlisted(dir);
         if (running > 0) closedInWork++;
         await engine.close();
         expect(["done", "ENGINE_CLOSED"]).toContain(await asked);
-        expect(running, "events that never end").toBe(0);
+        expect(running, "events that began but did not end").toBe(0);
         expectOnlyListed(nodeFileSystem, `${writes} writes`, dir);
         const again = await openTiny(nodeFileSystem, { dir, background: "worker" });
         expect(await contents(again), `${writes} writes`).toEqual(stateAfter(writes));
@@ -106,10 +106,10 @@ describe("lsm closed while it works", () => {
       });
     }
     expect(closedInWork).toBeGreaterThan(0);
-    expect(cutOff, "tables that a close cut off").toBeGreaterThan(0);
+    expect(cutOff, "unfinished tables at the time of a close").toBeGreaterThan(0);
   });
 
-  it("refuses the writes that wait, or has written them", async () => {
+  it("either rejects or stores each stalled write", async () => {
     const memory = new MemoryFileSystem();
     const engine = await openTiny(memory);
     const value = bytes("v".repeat(20_000));
@@ -133,7 +133,7 @@ describe("lsm closed while it works", () => {
 
 interface Killed {
   readonly acknowledged: number;
-  /** Jobs of the worker that had begun and not ended. */
+  /** The number of worker jobs that had begun but not ended. */
   readonly running: number;
 }
 
@@ -151,14 +151,15 @@ function killAt(dir: string, line: string, count: number): Promise<Killed> {
   return new Promise((resolve, reject) => {
     child.on("error", reject);
     child.on("close", (_, signal) => {
-      if (signal !== "SIGKILL") reject(new Error(`the writer ended by itself (${signal})`));
+      if (signal !== "SIGKILL")
+        reject(new Error(`the writer exited before it was killed (signal ${signal})`));
       else resolve({ acknowledged, running });
     });
   });
 }
 
 describe("lsm killed while its worker compacts", () => {
-  it("has every acknowledged write, and nothing else", async () => {
+  it("recovers every acknowledged write, and nothing else", async () => {
     for (const count of NIGHTLY ? [1, 2, 4, 9, 20] : [7]) {
       await inTempDir(async (temporary) => {
         const dir = path.join(temporary, "store");
@@ -166,7 +167,7 @@ describe("lsm killed while its worker compacts", () => {
         const what = `killed in compaction ${count}, after ${acknowledged} writes`;
         const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
         const found = await contents(engine);
-        // The last write may have been done without having been told.
+        // The last write may have been applied without being acknowledged.
         const states = [acknowledged, acknowledged + 1].map(stateAfter);
         expect(states, what).toContainEqual(found);
         expect((await engine.verify()).problems, what).toEqual([]);

@@ -1,6 +1,7 @@
-// Goal: no plan makes a wrong answer possible, and following plans ends in the shape that the
-// policy promises. Method: tables that are only facts and the keys in them, merged by brute
-// force; every plan is held against the definition of what may be older.
+// Checks that no compaction plan can change the result of a read, and that following the plans ends
+// in the shape that the policy promises. The tables are fakes with only metadata and keys, and are
+// merged by brute force. Every plan is checked against the definition of which tables may hold
+// older data.
 
 import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
@@ -30,9 +31,9 @@ const TABLE_KEYS = 5;
 
 let lastId = 0;
 
-/** What a plan looks at: the facts. */
+/** Creates a table that has only its metadata, which is all that planning reads. */
 function fakeTable(keys: readonly string[], maxSequence: number, deleteCount = 0): Table {
-  const facts: Partial<TableMetadata> = {
+  const metadata: Partial<TableMetadata> = {
     id: ++lastId,
     sizeBytes: keys.length * KEY_BYTES,
     keyCount: keys.length - deleteCount,
@@ -43,7 +44,7 @@ function fakeTable(keys: readonly string[], maxSequence: number, deleteCount = 0
     largest: bytes(keys.at(-1)!),
     valueUses: [],
   };
-  return { facts, keyCopies: facts, references: 0, deletesSkipped: 0 } as unknown as Table;
+  return { metadata, keyCopies: metadata, references: 0, deletesSkipped: 0 } as unknown as Table;
 }
 
 function versionOf(levels: readonly (readonly Table[])[]): TreeVersion {
@@ -70,7 +71,7 @@ function overlaps({ metadata: left }: Table, { metadata: right }: Table): boolea
   );
 }
 
-/** Newest first: level 0 as it is, then the deeper levels. */
+/** Ranks a table from newest to oldest: level 0 in its order, then the deeper levels. */
 function ageOf(version: TreeVersion, table: Table): number {
   const inLevel0 = version.levels[0]!.indexOf(table);
   if (inLevel0 >= 0) return inLevel0;
@@ -78,44 +79,45 @@ function ageOf(version: TreeVersion, table: Table): number {
 }
 
 /**
- * The definition of a plan that cannot change an answer. It uses `assert`, since `expect` would
- * take most of the time of this file.
+ * Asserts that the plan cannot change the result of any read. It uses `assert`, because `expect`
+ * would take most of this file's running time.
  */
 function expectSound(version: TreeVersion, plan: CompactionPlan, what: string): void {
   const inputs = plan.groups.flat();
-  assert.equal(new Set(inputs).size, inputs.length, `${what}: an input twice`);
+  assert.equal(new Set(inputs).size, inputs.length, `${what}: an input is listed twice`);
   const others = version.tables().filter((table) => !inputs.includes(table));
   const older = new Set(plan.older.flat());
   for (const input of inputs) {
     for (const other of others) {
       if (!overlaps(input, other)) continue;
       const isOlder = ageOf(version, other) > ageOf(version, input);
-      if (isOlder && !older.has(other)) expect.fail(`${what}: an older table is forgotten`);
+      if (isOlder && !older.has(other))
+        expect.fail(`${what}: an older table is missing from plan.older`);
       const outputAge = plan.toLevel === 0 ? ageOf(version, inputs.at(-1)!) : 1000 + plan.toLevel;
       const staysNewer = ageOf(version, other) < outputAge;
-      // What is moved to an older place must not pass something that is older than it.
-      if (isOlder && staysNewer) expect.fail(`${what}: an input is put behind an older table`);
+      // Data that moves down must not end up below a table that is older than it.
+      if (isOlder && staysNewer) expect.fail(`${what}: an input is placed below an older table`);
     }
   }
   for (const group of plan.groups) {
-    assert(group.length > 0, `${what}: an empty group`);
+    assert(group.length > 0, `${what}: a group is empty`);
     for (let i = 1; i < group.length; i++) {
       const order = compareKeys(group[i - 1]!.metadata.largest, group[i]!.metadata.smallest);
-      assert(order < 0, `${what}: a group ascends`);
+      assert(order < 0, `${what}: a group must be in key order`);
     }
   }
   for (const list of plan.older) {
     for (let i = 1; i < list.length; i++) {
       const order = compareKeys(list[i - 1]!.metadata.largest, list[i]!.metadata.smallest);
-      assert(order < 0, `${what}: a list of older tables ascends`);
+      assert(order < 0, `${what}: older tables must be in key order`);
     }
   }
   const ages = plan.groups.map((group) => ageOf(version, group[0]!));
   const ascending = ages.toSorted((a, b) => a - b);
-  assert.deepEqual(ages, ascending, `${what}: newest group first`);
+  assert.deepEqual(ages, ascending, `${what}: the groups must be ordered newest first`);
 }
 
-/** A store of keys and facts. */
+/** A fake store whose tables have only keys and metadata. */
 class Store {
   version: TreeVersion;
   readonly #keys = new Map<Table, readonly string[]>();
@@ -134,10 +136,10 @@ class Store {
     this.version = this.version.applyEdit(new Set(), [{ level: 0, table }]);
   }
 
-  /** Follows plans until nothing is due; fails when that does not end. */
+  /** Applies plans until no compaction is due, and fails if that never happens. */
   settle(what: string): void {
     for (let round = 0; ; round++) {
-      assert(round < 200, `${what}: compactions that do not end`);
+      assert(round < 200, `${what}: the compactions do not terminate`);
       const plan = planCompaction(this.version, this.#settings);
       if (plan === undefined) return;
       this.apply(plan, `${what}, round ${round}`);
@@ -156,9 +158,9 @@ class Store {
     }
     this.merges++;
     const parts = plan.parts ?? [plan];
-    for (const part of parts) this.#merge(plan, part, `${what}, a part`);
+    for (const part of parts) this.#merge(plan, part, `${what}, in one part of the plan`);
     if (parts[0]!.range === undefined) return;
-    // Those of which each part has merged a range.
+    // Remove the upper inputs, of which each part has merged only one key range.
     this.version = this.version.applyEdit(new Set(plan.groups.slice(0, -1).flat()), []);
   }
 
@@ -174,21 +176,23 @@ class Store {
     const keys = [...new Set(found)].sort();
     const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = plan.splits ? TABLE_KEYS : keys.length;
-    // Deletes stay, unless nothing older is outside of the merge.
+    // Tombstones are kept if older data exists outside the merge.
     const hasOlder = plan.older.some((list) => list.length > 0);
     const deletes = hasOlder && inputs.some(({ metadata }) => metadata.deleteCount > 0) ? 1 : 0;
     const outputs = Array.from({ length: Math.ceil(keys.length / size) }, (_, i) =>
       this.#table(keys.slice(i * size, (i + 1) * size), newest, deletes),
     );
     for (const table of outputs) table.deletesSkipped = computeInheritedDeletesSkipped(plan, table);
-    // The constructor of a version asserts that levels have no overlap.
+    // The TreeVersion constructor asserts that the tables of a level do not overlap.
     this.version = this.version.applyEdit(
       new Set(whole),
       outputs.map((table) => ({ level: plan.toLevel, table })),
     );
   }
 
-  /** Gives a table deletes that reads have skipped often enough. */
+  /**
+   * Gives a random table tombstones that reads have skipped often enough to trigger a compaction.
+   */
   skipDeletes(pick: (below: number) => number): void {
     const tables = this.version.tables();
     const table = tables[pick(tables.length)];
@@ -218,7 +222,7 @@ function randomKeys(random: (below: number) => number, width: number): string[] 
   return [...new Set(keys)].sort();
 }
 
-describe("plans", () => {
+describe("compaction plans", () => {
   it.each<PlanSettings>([
     leveled(2, 500),
     leveled(4, 1000),
@@ -228,49 +232,52 @@ describe("plans", () => {
     settingsOf("lazy-leveled", 2, 1000),
     settingsOf("lazy-leveled", 4, 1000, 20),
     settingsOf(EXAMPLE, 4, 1000),
-  ])("are sound, lose nothing, and end: $policy.name $level0Trigger $sizeRatio", (settings) => {
-    let merges = 0;
-    let moves = 0;
-    for (let seed = 1; seed <= 10; seed++) {
-      const random = seeded(seed);
-      const store = new Store(settings);
-      const written = new Set<string>();
-      for (let flush = 0; flush < 120; flush++) {
-        const keys = randomKeys(random, [10, 300, 900][random(3)]!);
-        for (const key of keys) written.add(key);
-        store.flush(keys);
-        if (random(4) === 0) store.skipDeletes(random);
-        if (random(3) > 0) store.settle(`seed ${seed}, flush ${flush}`);
-      }
-      store.settle(`seed ${seed}, at the end`);
-      expect(store.keys(), `seed ${seed}`).toEqual(written);
-      const { version } = store;
-      const { name, onlyRuns = false, runs } = settings.policy;
-      expect(version.levels[0]!.length, "P4").toBeLessThanOrEqual(runs);
-      if (name === "leveled") {
-        expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger);
-        for (let level = 1; level < LEVELS_MAX - 1; level++) {
-          const target = settings.levelBaseBytes * settings.sizeRatio ** (level - 1);
-          expect(version.sumLevelBytes(level)).toBeLessThan(target);
+  ])(
+    "are safe, keep all keys, and terminate: $policy.name $level0Trigger $sizeRatio",
+    (settings) => {
+      let merges = 0;
+      let moves = 0;
+      for (let seed = 1; seed <= 10; seed++) {
+        const random = seeded(seed);
+        const store = new Store(settings);
+        const written = new Set<string>();
+        for (let flush = 0; flush < 120; flush++) {
+          const keys = randomKeys(random, [10, 300, 900][random(3)]!);
+          for (const key of keys) written.add(key);
+          store.flush(keys);
+          if (random(4) === 0) store.skipDeletes(random);
+          if (random(3) > 0) store.settle(`seed ${seed}, flush ${flush}`);
         }
-        expect(estimateCompactionDebtBytes(version, settings)).toBe(0);
-        expect(version.levels.findLastIndex((tables) => tables.length > 0)).toBeGreaterThan(1);
-      } else if (onlyRuns) {
-        expect(version.levels.slice(1).flat()).toEqual([]);
-        expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger * 8);
+        store.settle(`seed ${seed}, at the end`);
+        expect(store.keys(), `seed ${seed}`).toEqual(written);
+        const { version } = store;
+        const { name, onlyRuns = false, runs } = settings.policy;
+        expect(version.levels[0]!.length, "the policy's run limit").toBeLessThanOrEqual(runs);
+        if (name === "leveled") {
+          expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger);
+          for (let level = 1; level < LEVELS_MAX - 1; level++) {
+            const target = settings.levelBaseBytes * settings.sizeRatio ** (level - 1);
+            expect(version.sumLevelBytes(level)).toBeLessThan(target);
+          }
+          expect(estimateCompactionDebtBytes(version, settings)).toBe(0);
+          expect(version.levels.findLastIndex((tables) => tables.length > 0)).toBeGreaterThan(1);
+        } else if (onlyRuns) {
+          expect(version.levels.slice(1).flat()).toEqual([]);
+          expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger * 8);
+        }
+        const full = planFullCompaction(version, settings);
+        if (full !== undefined) store.apply(full, `seed ${seed}, full`);
+        expect(store.version.levels.filter((tables) => tables.length > 0)).toHaveLength(1);
+        expect(store.keys(), `seed ${seed}, full`).toEqual(written);
+        merges += store.merges;
+        moves += store.moves;
       }
-      const full = planFullCompaction(version, settings);
-      if (full !== undefined) store.apply(full, `seed ${seed}, full`);
-      expect(store.version.levels.filter((tables) => tables.length > 0)).toHaveLength(1);
-      expect(store.keys(), `seed ${seed}, full`).toEqual(written);
-      merges += store.merges;
-      moves += store.moves;
-    }
-    expect(merges).toBeGreaterThan(100);
-    if (settings.policy.name === "leveled") expect(moves).toBeGreaterThan(5);
-  });
+      expect(merges).toBeGreaterThan(100);
+      if (settings.policy.name === "leveled") expect(moves).toBeGreaterThan(5);
+    },
+  );
 
-  it("know what is older than the whole of the inputs, beyond the table that was picked", () => {
+  it("list older tables for the range of all inputs, not only of the picked table", () => {
     const level0 = [fakeTable(["m", "n"], 9), fakeTable(["m", "n"], 8)];
     const wide = fakeTable(["a", "b", "z"], 5, 1);
     const deep = fakeTable(["a", "b", "c"], 2);
@@ -280,7 +287,7 @@ describe("plans", () => {
     expect(plan.older.flat()).toContain(deep);
   });
 
-  it("know of deeper levels when a leveled store is opened as a tiered one", () => {
+  it("list deeper levels as older when a leveled store is opened as a tiered one", () => {
     const runs = [fakeTable(["a", "b"], 9, 1), fakeTable(["c", "d"], 8)];
     const deep = fakeTable(["a", "b", "c"], 2);
     const version = versionOf([runs, [], [deep]]);
@@ -288,7 +295,7 @@ describe("plans", () => {
     expect(plan.older.flat()).toContain(deep);
   });
 
-  it("take level 0 as a whole, and of another level the table that drags along the least", () => {
+  it("take all of level 0, but from other levels the table with the least overlap", () => {
     const settings = leveled(4, 1000);
     const three = [3, 2, 1].map((sequence) => fakeTable(["a", "b"], sequence));
     expect(planCompaction(versionOf([three]), settings)).toBeUndefined();
@@ -311,7 +318,7 @@ describe("plans", () => {
     expect([alone.groups, alone.isMove]).toEqual([[[narrow]], true]);
   });
 
-  it("take in every table below that the inputs touch, their ends included", () => {
+  it("include every table below that overlaps the inputs, even at a boundary key", () => {
     const level0 = [fakeTable(["d", "f"], 9), fakeTable(["f", "h"], 8)];
     const below = [fakeTable(["a", "d"], 1), fakeTable(["e", "g"], 1), fakeTable(["h", "k"], 1)];
     const beyond = [fakeTable(["l"], 1)];
@@ -319,12 +326,12 @@ describe("plans", () => {
     expect(planCompaction(version, leveled(2, 10_000))!.groups.at(-1)).toEqual(below);
   });
 
-  it("take deletes in the way down to what is older, and drop them there", () => {
+  it("push often-skipped tombstones down to the older data, and drop them there", () => {
     const settings = leveled(4, 10_000);
     const due = fakeTable(["d", "e"], 9, 2);
-    const beside = fakeTable(["x"], 3);
+    const neighbour = fakeTable(["x"], 3);
     const [middle, bottom] = [fakeTable(["a", "d"], 2), fakeTable(["e"], 1)];
-    const version = versionOf([[], [due, beside], [middle], [], [bottom]]);
+    const version = versionOf([[], [due, neighbour], [middle], [], [bottom]]);
     due.deletesSkipped = DELETES_SKIPPED_MAX - 1;
     expect(planCompaction(version, settings)).toBeUndefined();
     due.deletesSkipped++;
@@ -335,23 +342,24 @@ describe("plans", () => {
     );
     expect(
       computeInheritedDeletesSkipped(first, fakeTable(["a"], 9, 1)),
-      "it had none of them",
+      "the output has none of the skipped tombstones",
     ).toBe(0);
-    expect(computeInheritedDeletesSkipped(first, fakeTable(["d", "e"], 9)), "nothing to skip").toBe(
-      0,
-    );
-    // Where nothing is older, the table is rewritten, though it overlaps nothing.
+    expect(
+      computeInheritedDeletesSkipped(first, fakeTable(["d", "e"], 9)),
+      "the output has no tombstones",
+    ).toBe(0);
+    // If there is no older data, the table is rewritten even though it overlaps nothing.
     const last = planCompaction(versionOf([[], [], [], [], [], [], [due]]), settings)!;
     expect([last.groups, last.toLevel, last.isMove]).toEqual([[[due]], 6, false]);
     expect(
       computeInheritedDeletesSkipped(last, fakeTable(["d"], 9, 1)),
-      "a snapshot needs it",
+      "the tombstone was kept for a snapshot",
     ).toBe(0);
     const alone = planCompaction(versionOf([[due]]), settings)!;
     expect([alone.groups, alone.toLevel, alone.isMove]).toEqual([[[due]], 1, false]);
   });
 
-  it("merge runs of similar size only, and keep their place in age", () => {
+  it("merge only runs of similar size, and preserve the age order of runs", () => {
     const settings = settingsOf("tiered", 3, 1);
     const small = [9, 8].map((sequence) => fakeTable(["a"], sequence));
     const large = [5, 4].map((sequence) => fakeTable([..."abcdefghij"], sequence));
@@ -363,7 +371,7 @@ describe("plans", () => {
     expect([plan.toLevel, plan.splits]).toEqual([0, false]);
   });
 
-  it("merge what came since beside a merge into a large level, and keep its deletes", () => {
+  it("merge newer runs concurrently with a large merge, and keep their tombstones", () => {
     const settings = settingsOf("lazy-leveled", 2, 1000);
     const below = [fakeTable(["a", "b"], 1), fakeTable(["c", "d"], 1)];
     const busy = [4, 3].map((sequence) => fakeTable(["a", "d"], sequence));
@@ -383,12 +391,12 @@ describe("plans", () => {
     const beside = planNewerRuns(now(newer), running, settings)!;
     expect([beside.groups.flat(), beside.toLevel]).toEqual([newer, 0]);
     expect(beside.older.flat()).toEqual([...busy, ...below, large]);
-    // Leveled compaction would merge them down, which has to wait.
+    // Leveled compaction would merge them into the next level, so it has to wait.
     const leveledNow = planNewerRuns(now(newer), running, leveled(2, 1000));
     expect(leveledNow).toBeUndefined();
   });
 
-  it("for everything end at a level that holds it, and are not made for nothing", () => {
+  it("for a full compaction target a large enough level, and are skipped if unneeded", () => {
     const settings = leveled(4, 300);
     const clean = fakeTable(["a", "b"], 1);
     expect(planFullCompaction(versionOf([]), settings)).toBeUndefined();

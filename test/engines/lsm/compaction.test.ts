@@ -1,6 +1,6 @@
-// Goal: flushes and compactions keep exactly what somebody may read, and drop the rest; a delete
-// goes only where nothing older can be. Method: the jobs are run to their end on random entries,
-// and held against the definition by brute force (entries.ts).
+// Checks that flushes and compactions keep exactly the entries that a reader may still see, and
+// drop a tombstone only where no older data can exist. The jobs run to completion on random
+// entries, and are compared with a brute-force definition (entries.ts).
 
 import { describe, expect, it, vi } from "vitest";
 import { runJob } from "../../../engines/lsm/compaction.ts";
@@ -68,7 +68,7 @@ function entriesOf(fileSystem: FileSystem, tables: readonly TableMetadata[]): En
   return entries;
 }
 
-/** Merges groups of entries, the newest first, each one table. */
+/** Writes each group of entries as one table, newest first, and returns the compacted entries. */
 function merged(groups: readonly (readonly Entry[])[], job: Partial<CompactionJob> = {}): Entry[] {
   const fileSystem = new MemoryFileSystem();
   const ids = groups.map((entries, i) => [writeTable(fileSystem, i + 1, entries).id]);
@@ -88,7 +88,7 @@ function flushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): Flush
     const { buffer } = image;
     end += encodeRecord(buffer, end, 1, end, kind, 0, sequence, key, value);
     const none = new Uint8Array(0);
-    // What a log has beside records.
+    // A real log also contains sync marks between the records.
     if (i % 9 === 4)
       end += encodeRecord(buffer, end, 1, end, RecordKind.syncMark, 0, end, none, none);
   }
@@ -105,7 +105,7 @@ function flushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): Flush
 }
 
 describe("a flush", () => {
-  it("keeps the newest of each key, and what snapshots see, deletes too", () => {
+  it("keeps each key's newest version and those that snapshots see, even tombstones", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = seeded(seed);
       const entries = randomEntries(random, 1 + random(200), 5000);
@@ -124,7 +124,7 @@ describe("a flush", () => {
 });
 
 describe("a compaction", () => {
-  it("keeps what may be read, for random groups, snapshots and older tables", () => {
+  it("keeps exactly the visible entries, for random groups, snapshots and older tables", () => {
     let dropped = 0;
     let aged = 0;
     for (let seed = 1; seed <= 40; seed++) {
@@ -149,7 +149,7 @@ describe("a compaction", () => {
     expect(aged).toBeGreaterThan(100);
   });
 
-  it("merges again what lost its sequence, and never takes it for newer", () => {
+  it("treats an entry with a zeroed sequence number as the oldest when merged again", () => {
     for (let seed = 1; seed <= 20; seed++) {
       const random = seeded(seed);
       const first = randomEntries(random, 80, 100);
@@ -163,7 +163,7 @@ describe("a compaction", () => {
     }
   });
 
-  it("drops a delete only where nothing older can be, whichever list says so", () => {
+  it("drops a tombstone only if no list of older tables covers its key", () => {
     const deletes = ["a", "c", "f", "k"].map((key, i) => tombstone(bytes(key), 50 + i));
     const older = [[range("a", "b"), range("e", "g")], [], [range("j", "z")]];
     expect(merged([deletes], { older }).map(({ key }) => show(put(key, 1, key)))).toEqual(
@@ -173,8 +173,8 @@ describe("a compaction", () => {
     expect(merged([deletes], { older, snapshots: [10] })).toHaveLength(4);
   });
 
-  it("does not bring a deleted key back when it is merged by hand in parts", () => {
-    // The delete stays as long as the put that it hides may be below; then both go.
+  it("does not resurrect a deleted key when levels are merged one at a time", () => {
+    // The tombstone stays while the put that it hides may be below it; then both are dropped.
     const hidden = [put(bytes("k"), 1, bytes("old"))];
     const delete2 = [tombstone(bytes("k"), 2)];
     const upper = merged([delete2], { older: [[range("k", "k")]] });
@@ -182,7 +182,7 @@ describe("a compaction", () => {
     expect(merged([upper, hidden])).toEqual([]);
   });
 
-  it("ends tables at their size, and never between two versions of a key", () => {
+  it("splits output tables by size, but never between two versions of a key", () => {
     const random = seeded(6);
     const entries = randomEntries(random, 600, 1);
     const fileSystem = new MemoryFileSystem();
@@ -202,12 +202,12 @@ describe("a compaction", () => {
     );
     expect(
       few.tables.map(({ id }) => id),
-      "no ids left: the last table grows",
+      "when the ids run out, the last table grows",
     ).toEqual([800, 801]);
     expect(entriesOf(fileSystem, few.tables)).toHaveLength(600);
   });
 
-  it("leaves no table when nothing is left", () => {
+  it("writes no table when no entry survives", () => {
     const fileSystem = new MemoryFileSystem();
     const { id } = writeTable(fileSystem, 1, [tombstone(bytes("a"), 5), tombstone(bytes("b"), 6)]);
     const { tables } = runToEnd(compactionJob({ groups: [[id]] }), fileSystem);
@@ -215,7 +215,7 @@ describe("a compaction", () => {
     expect(fileSystem.listSync(STORE_DIR)).toEqual(["000001.sst"]);
   });
 
-  it("counts as new as what it replaces, so that the order of runs holds", () => {
+  it("keeps the maxSequence of its inputs, so that the order of runs is preserved", () => {
     const fileSystem = new MemoryFileSystem();
     const newer = writeTable(fileSystem, 1, [
       put(bytes("a"), 8, bytes("v")),
@@ -227,7 +227,7 @@ describe("a compaction", () => {
     expect(tables.map(({ maxSequence }) => maxSequence)).toEqual([9]);
   });
 
-  it("is refused when an input has fewer entries than it says", () => {
+  it("fails when an input has fewer entries than its metadata states", () => {
     const fileSystem = new MemoryFileSystem();
     const facts = writeTable(fileSystem, 1, randomEntries(seeded(2), 50, 1));
     const path = getTablePath(STORE_DIR, 1);
@@ -245,7 +245,7 @@ describe("a compaction", () => {
     expect(changed.listSync(STORE_DIR)).toEqual(["000001.sst"]);
   });
 
-  it("is refused when an input is damaged, and leaves nothing behind", () => {
+  it("fails when an input is corrupted, and leaves no output files", () => {
     const fileSystem = new MemoryFileSystem();
     const all = randomEntries(seeded(2), 50, 1);
     const { id } = writeTable(fileSystem, 1, all);
@@ -256,7 +256,7 @@ describe("a compaction", () => {
     for (let cut = 0; cut < content.length; cut += 37) {
       const damaged = new MemoryFileSystem(new Map([[sst, content.subarray(0, cut)]]));
       expect(() => runToEnd(job, damaged)).toThrow(/damaged at offset/);
-      expect(damaged.listSync(STORE_DIR), "nothing is left behind").toEqual(["000001.sst"]);
+      expect(damaged.listSync(STORE_DIR), "no output files may remain").toEqual(["000001.sst"]);
     }
     for (let at = 0; at < content.length - 16; at += 29) {
       const flipped = content.slice();
@@ -265,7 +265,7 @@ describe("a compaction", () => {
       let error: unknown;
       try {
         const found = entriesOf(damaged, runToEnd(job, damaged).tables);
-        // Filters are not read by a compaction.
+        // A compaction does not read the filters, so corruption there goes unnoticed.
         expect(found.map(show)).toEqual(keptOf(all, [], () => false).map(show));
       } catch (thrown) {
         error = thrown;
@@ -276,7 +276,7 @@ describe("a compaction", () => {
     }
   });
 
-  it("gives every entry its key, value and sequence, compressed or not, in order", () => {
+  it("preserves the key, value, sequence and order of all entries, compressed or not", () => {
     const left = randomEntries(seeded(20), 300, 2 ** 40);
     const right = randomEntries(seeded(21), 300, 2 ** 33);
     const snapshots = [...left, ...right].map(({ sequence }) => sequence).sort((a, b) => a - b);
@@ -290,8 +290,8 @@ describe("a compaction", () => {
   });
 });
 
-describe("garbage", () => {
-  /** Returns how many byte arrays of 1 KiB and more `run` makes, by their length or as slices. */
+describe("memory allocation", () => {
+  /** Counts the byte arrays of at least 1 KiB that `run` allocates, with `new` or with `slice`. */
   function buffersMadeBy(run: () => void): number {
     const slices = vi.spyOn(Uint8Array.prototype, "slice");
     const lengths: unknown[] = [];
@@ -312,7 +312,7 @@ describe("garbage", () => {
     return lengths.filter((length) => typeof length === "number" && length >= 1024).length;
   }
 
-  it.each([false, true])("a compaction makes no buffer per block; compress: %s", (compress) => {
+  it.each([false, true])("a compaction reuses its buffers; compress: %s", (compress) => {
     const random = seeded(3);
     const tableOptions = { ...PLAIN_TABLE, blockBytes: 4096, compress };
     const entries = Array.from({ length: 4000 }, (_, i) => {

@@ -1,7 +1,6 @@
-// Goal: a process that ends, or a machine that loses power, in the middle of a flush or a
-// compaction loses nothing that was acknowledged, and the next open leaves no file of it.
-// Method: a run through several levels is repeated with its end at one changing call of the file
-// system after the other.
+// Checks that a kill or a power loss during a flush or a compaction loses no acknowledged write,
+// and that the next open removes the unfinished files. A run that fills several levels is repeated,
+// and is interrupted at a different mutating file system call each time.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, Engine, EngineOptions } from "../../../engines/engine.ts";
@@ -15,7 +14,7 @@ import { expectOnlyListed, levelsByName, openTiny, settle } from "./tiny-levels.
 const NEVER = Number.POSITIVE_INFINITY;
 const STEPS = 260;
 const KEYS = 90;
-/** Values are of up to 2500 bytes. */
+/** Settings that store large values in separate files. The test's values have up to 2500 bytes. */
 const SEPARATED = { largeValueBytes: 1000 };
 
 interface Progress {
@@ -23,7 +22,7 @@ interface Progress {
   acknowledged: number;
 }
 
-/** One write after the other, some of them deletes; background work runs between them. */
+/** Issues puts and some deletes one at a time. Background work runs between them. */
 async function writeSteps(engine: Engine, progress: Progress): Promise<void> {
   const random = seeded(31);
   for (let step = 0; step < STEPS; step++) {
@@ -36,7 +35,7 @@ async function writeSteps(engine: Engine, progress: Progress): Promise<void> {
     progress.states.push(next);
     await (isDelete ? engine.delete(bytes(key)) : engine.put(bytes(key), bytes(value)));
     progress.acknowledged = progress.states.length - 1;
-    // Work that was begun gets on by a few steps, to be cut off in the middle.
+    // Lets background work advance a few steps, so that a crash can interrupt it midway.
     for (let turn = random(6); turn > 0; turn--) await undefined;
     if (step === 200) await engine.compact();
   }
@@ -49,6 +48,7 @@ function sameContent(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, stri
   return true;
 }
 
+/** "torn" is a power loss that keeps random parts of the unsynced data. */
 type End = "kill" | "power loss" | "torn";
 
 function leave(disk: MemoryDisk, end: End, seed: number): void {
@@ -80,7 +80,7 @@ async function crashAt(
   return { disk, progress, operations, deepest };
 }
 
-describe("lsm cut off in its background work", () => {
+describe("lsm interrupted during background work", () => {
   it.each<[Durability, End, EngineOptions["settings"]]>([
     ["os", "kill", {}],
     ["os", "kill", SEPARATED],
@@ -89,13 +89,13 @@ describe("lsm cut off in its background work", () => {
     ["group", "torn", SEPARATED],
     ["sync", "torn", {}],
   ])(
-    "at %s, by a %s at a changing call, keeps a prefix with what was acknowledged: %o",
+    "at durability %s, after a crash (%s), keeps a prefix with all acknowledged writes: %o",
     async (durability, end, settings) => {
       const options = { durability, settings };
       const { operations, deepest } = await crashAt(options, NEVER, end);
       expect(operations).toBeGreaterThan(200);
       if (settings !== SEPARATED) {
-        expect(deepest, "levels that were reached").toBeGreaterThanOrEqual(2);
+        expect(deepest, "the deepest level reached").toBeGreaterThanOrEqual(2);
       }
       for (const operation of places(1, operations, end.length)) {
         const what = `${durability}, ${end} at operation ${operation} of ${operations}`;
@@ -104,7 +104,10 @@ describe("lsm cut off in its background work", () => {
         const engine = await openTiny(fileSystem, options);
         const found = await contents(engine);
         const state = progress.states.findLastIndex((each) => sameContent(each, found));
-        expect(state, `${what}: not a prefix`).toBeGreaterThanOrEqual(progress.acknowledged);
+        expect(
+          state,
+          `${what}: the state must be a prefix with all acknowledged writes`,
+        ).toBeGreaterThanOrEqual(progress.acknowledged);
         expect((await engine.verify()).problems, what).toEqual([]);
         await engine.compact();
         await settle();

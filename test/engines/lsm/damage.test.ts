@@ -1,7 +1,7 @@
-// Goal: damage, and reads that fail, are met with an error that says where, by whoever meets
-// them; the rest of the store stays readable, a compaction keeps what it could not read, and a
-// cursor passes nothing over. Method: bytes of tables are changed, and reads fail, while the
-// store is open.
+// Checks that corruption and failed reads produce an error with the location, in whichever
+// operation hits them. The rest of the store must stay readable, a compaction must keep the input
+// that it could not read, and a cursor must skip no records. Table bytes are changed, and reads are
+// made to fail, while the store is open.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -16,9 +16,9 @@ const KEYS = 300;
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
 const value = (i: number) => bytes(`${i}:${"v".repeat(400)}`);
 
-/** A read of a table fails when it is told to. */
+/** A file system that can fail a chosen read of a table file. */
 class ReadFaults extends MemoryFileSystem {
-  /** Reads of tables up to the one that fails; 0: none does. */
+  /** The number of table reads up to and including the one that fails, or 0 for no failure. */
   failAt = 0;
   reads = 0;
 
@@ -42,7 +42,7 @@ class ReadFaults extends MemoryFileSystem {
   }
 }
 
-/** Some hundred keys in the tables of several levels, and a few in the memtable. */
+/** Opens a store with a few hundred keys, all compacted into tables. */
 async function filled(fileSystem: MemoryFileSystem): Promise<Engine> {
   const engine = await openTiny(fileSystem);
   for (let i = 0; i < KEYS; i++) await engine.put(key((i * 7) % KEYS), value((i * 7) % KEYS));
@@ -50,13 +50,13 @@ async function filled(fileSystem: MemoryFileSystem): Promise<Engine> {
   return engine;
 }
 
-/** The place of the key's value, in whichever table. */
+/** Returns the table file and the offset of the value of key `i`. */
 function placeOf(fileSystem: MemoryFileSystem, i: number): { file: string; offset: number } {
   for (const file of tablesOf(fileSystem)) {
     const offset = Buffer.from(fileSystem.readFileSync(file)).indexOf(value(i));
     if (offset >= 0) return { file, offset };
   }
-  throw new Error(`key ${i} is in no table`);
+  throw new Error(`key ${i} is not in any table`);
 }
 
 function flip(fileSystem: MemoryFileSystem, file: string, offset: number): void {
@@ -76,8 +76,8 @@ function expectDamage(error: unknown, file: string, offset: number, what: string
   expect(at, `${what}: the offset of the block`).toBeGreaterThan(offset - 1200);
 }
 
-describe("damage in a block of lsm", () => {
-  it("is refused by get, scan, verify and compact, and the rest is there", async () => {
+describe("a corrupted block in lsm", () => {
+  it("fails get, scan, verify and compact, and the other data stays readable", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await filled(fileSystem);
     const { file, offset } = placeOf(fileSystem, 150);
@@ -93,7 +93,9 @@ describe("damage in a block of lsm", () => {
       });
       expectDamage(error, file, offset, "scan");
       const order = reverse ? (i: number) => KEYS - 1 - i : (i: number) => i;
-      expect(seen, "what came before the damage").toEqual(seen.map((_, i) => text(key(order(i)))));
+      expect(seen, "the keys before the corrupted block").toEqual(
+        seen.map((_, i) => text(key(order(i)))),
+      );
       expectDamage(await thrownBy(() => cursor.next()), file, offset, "the same cursor again");
       await cursor.close();
     }
@@ -102,7 +104,7 @@ describe("damage in a block of lsm", () => {
     await engine.put(key(3), bytes("new"));
     await engine.delete(key(151));
     expectDamage(await thrownBy(() => engine.compact()), file, offset, "compact");
-    expect(fileSystem.existsSync(file), "the damaged table is kept").toBe(true);
+    expect(fileSystem.existsSync(file), "the corrupted table must be kept").toBe(true);
     for (let i = 0; i < KEYS; i++) {
       const error = await thrownBy(() => engine.get(key(i)));
       if (error !== undefined) expectDamage(error, file, offset, `get of ${i}`);
@@ -117,7 +119,7 @@ describe("damage in a block of lsm", () => {
     await again.close();
   });
 
-  it("does not stop writes before level 0 is full, and is their error then", async () => {
+  it("does not stop writes until level 0 is full, and is then their error", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await filled(fileSystem);
     const { file, offset } = placeOf(fileSystem, 150);
@@ -135,7 +137,7 @@ describe("damage in a block of lsm", () => {
     expect(fileSystem.existsSync(file)).toBe(true);
   });
 
-  it("ends a checkpoint of a table that became shorter", async () => {
+  it("fails a checkpoint if the table was truncated", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await filled(fileSystem);
     const [file] = tablesOf(fileSystem);
@@ -148,8 +150,8 @@ describe("damage in a block of lsm", () => {
   });
 });
 
-describe("a read that fails", () => {
-  it("is an error of that scan, which passes nothing over when it goes on", async () => {
+describe("a failed read in lsm", () => {
+  it("fails the scan, which skips no records if it is continued", async () => {
     const fileSystem = new ReadFaults();
     await (await filled(fileSystem)).close();
     let failed = 0;
@@ -187,7 +189,7 @@ describe("a read that fails", () => {
     expect(failed).toBeGreaterThan(50);
   });
 
-  it("in an input of a compaction loses nothing, and the next one succeeds", async () => {
+  it("of a compaction input loses nothing, and the next compaction succeeds", async () => {
     for (let failAt = 1; failAt < 40; failAt += 3) {
       const fileSystem = new ReadFaults();
       const engine = await filled(fileSystem);

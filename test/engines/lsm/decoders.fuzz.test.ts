@@ -1,5 +1,5 @@
-// Tables and their blocks: a damaged table never gives another value, and what repair takes for a
-// block of entries can be read as one.
+// Fuzzes the decoders of tables and blocks. A corrupted table must never return a wrong value, and
+// any block that repair recognises as an entry block must be decodable as one.
 
 import assert from "node:assert";
 import { expect, test } from "vitest";
@@ -33,7 +33,7 @@ const TABLES = [false, true].map((compress) => {
   return fileSystem.readFileSync(PATH);
 });
 
-test("a damaged table", () => {
+test("a corrupted table is rejected, or returns the original value", () => {
   let turn = 0;
   fuzz({
     samples: TABLES,
@@ -47,13 +47,13 @@ test("a damaged table", () => {
       assert.strictEqual(found, isDelete ? LookupResult.tombstone : LookupResult.value);
       const { valueStart, valueLength } = seeker.inBlock;
       const read = seeker.block.subarray(valueStart, valueStart + valueLength);
-      assert.strictEqual(Buffer.compare(read, value), 0, "another value");
+      assert.strictEqual(Buffer.compare(read, value), 0, "a wrong value was returned");
       return true;
     },
   });
 });
 
-test("a damaged value file", () => {
+test("a corrupted value file is rejected, or returns the original value", () => {
   const large = ENTRIES.filter(({ isDelete, value }) => !isDelete && value.length >= 8);
   const fileSystem = new MemoryFileSystem();
   const options = { ...PLAIN_TABLE, largeValueBytes: 8 };
@@ -76,7 +76,7 @@ test("a damaged value file", () => {
       const at = turn++ % large.length;
       const { key, value } = large[at]!;
       const found = files.get(pointers[at]!, 0, key.length);
-      assert.strictEqual(Buffer.compare(found, value), 0, "another value");
+      assert.strictEqual(Buffer.compare(found, value), 0, "a wrong value was returned");
       reader.read(pointers[at]!, 0, key.length);
       const { bytes: read, start, length } = reader;
       assert.strictEqual(Buffer.compare(read.subarray(start, start + length), value), 0);
@@ -85,7 +85,7 @@ test("a damaged value file", () => {
   });
 });
 
-/** The pointers of a table in the order of their keys. */
+/** Returns the value pointers of a table, in key order. */
 function pointersOf(content: Uint8Array): Uint8Array[] {
   const fileSystem = new MemoryFileSystem(new Map([[PATH, content]]));
   const facts = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
@@ -109,42 +109,50 @@ function firstBlocks(): Uint8Array[] {
   });
 }
 
-/** The filter of one key in a table of its own. */
+/** The Bloom filter of a table with a single key. */
 const FILTER =
   "0008000000000000000000000000000000000000000000010000000000000000" +
   "0000000000000040000000000000080001000010000000000000000001000000";
 
-/** Whether it is taken for entries, which are then in order and inside the block. */
+/**
+ * Returns whether `isEntryBlock` accepts the block, and if so asserts that its entries are valid.
+ */
 function takesBlock(block: Uint8Array): boolean {
   if (!isEntryBlock(block)) return false;
   const run = new EntryRun();
   run.decode(block, 1);
   for (let i = 0; i < run.count; i++) {
-    assert(run.valueStarts[i]! + run.valueLengths[i]! <= block.length, "a value beyond the block");
+    assert(
+      run.valueStarts[i]! + run.valueLengths[i]! <= block.length,
+      "a value extends beyond the block",
+    );
     if (i === 0) continue;
     const [last, lastLength] = [run.keyStart(i - 1), run.keyLength(i - 1)];
     const [start, length] = [run.keyStart(i), run.keyLength(i)];
     const order = compareRanges(run.keys, last, lastLength, run.keys, start, length);
-    assert(order < 0 || (order === 0 && run.sequences[i - 1]! > run.sequences[i]!), "no order");
+    assert(
+      order < 0 || (order === 0 && run.sequences[i - 1]! > run.sequences[i]!),
+      "the entries are out of order",
+    );
   }
   return true;
 }
 
-test("any bytes as a block of entries", () => {
+test("any bytes that isEntryBlock accepts decode to ordered entries", () => {
   fuzz({ samples: firstBlocks(), refusals: [], takes: takesBlock });
 });
 
 test.each([
-  ["a filter, of zeros that look like entries", FILTER],
+  ["a filter whose zero bytes look like entries", FILTER],
   [
-    "a key with more in common with the last one than that has",
+    "a key whose shared prefix is longer than the previous key",
     "000004008101000402006b65796c5003010200714503010200757fffffff380301020078180000000001000000",
   ],
-])("%s, is no block of entries", (_, hex) => {
+])("isEntryBlock rejects %s", (_, hex) => {
   expect(isEntryBlock(Buffer.from(hex, "hex"))).toBe(false);
 });
 
-test("a filter is no block of entries", () => {
+test("isEntryBlock rejects random Bloom filters", () => {
   for (let seed = 0; seed < FUZZ_INPUTS; seed++) {
     const random = new Random(seed);
     const hashes = Uint32Array.from({ length: 1 + random.nextBelow(4) }, () => random.nextInt32());

@@ -1,5 +1,6 @@
-// Goal: deletes that reads skip again and again are compacted at their count and not before, and no
-// answer changes by it. Method: events tell of every flush and compaction; reads are counted.
+// Checks that tombstones that reads skip repeatedly are compacted when the skip count reaches its
+// threshold and not before, and that this changes no read result. The tests count their reads, and
+// observe flushes and compactions through events.
 
 import { describe, expect, it } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
@@ -10,9 +11,12 @@ import { bytes, contents, seeded, text } from "../support/stores.ts";
 import { openTiny, type Settings, settle, tablesOf } from "./tiny-levels.ts";
 
 const DELETES = 5000;
-/** So many reads skip as many deletes as it takes. */
+/** The number of reads that it takes to reach the threshold of skipped tombstones. */
 const READS = DELETES_SKIPPED_MAX / DELETES;
-/** All deletes are in one memtable, and then in one table, which is not due for another reason. */
+/**
+ * Sizes that fit all tombstones in one memtable, and then in one table that is not otherwise due
+ * for compaction.
+ */
 const ROOMY = {
   memtableBytes: 1024 * 1024,
   tableBytes: 1024 * 1024,
@@ -23,7 +27,7 @@ const ROOMY = {
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
 const LAST = bytes("last");
 
-/** A store with a key behind keys that can be deleted. */
+/** A store with a range of deletable keys, followed by one key that stays. */
 class Subject {
   readonly fileSystem = new MemoryFileSystem();
   readonly events: string[] = [];
@@ -43,7 +47,9 @@ class Subject {
     return subject;
   }
 
-  /** Puts the values into tables, and the deletes into the memtable. */
+  /**
+   * Compacts the values into tables, then deletes them, which leaves tombstones in the memtable.
+   */
   async deleteAll(): Promise<void> {
     await this.engine.compact();
     await settle();
@@ -68,15 +74,15 @@ class Subject {
   }
 }
 
-describe("deletes in the way of reads of lsm", () => {
+describe("tombstones that slow down reads in lsm", () => {
   it.each<Settings>([{}, { tiered: true }])(
-    "are compacted at their count: %o",
+    "are compacted at the skip threshold: %o",
     async (settings) => {
       const subject = await Subject.open(settings);
       await subject.deleteAll();
       for (let read = 1; read < READS; read++) expect(await subject.firstKey()).toBe("last");
       await settle();
-      expect(subject.events, "one read too few").toEqual([]);
+      expect(subject.events, "one read before the threshold").toEqual([]);
       expect(await subject.firstKey()).toBe("last");
       await settle();
       expect(subject.events[0]).toBe("flush");
@@ -85,12 +91,12 @@ describe("deletes in the way of reads of lsm", () => {
       subject.events.length = 0;
       for (let read = 0; read <= READS; read++) expect(await subject.firstKey()).toBe("last");
       await settle();
-      expect(subject.events, "nothing is left to skip").toEqual([]);
+      expect(subject.events, "no tombstones are left to skip").toEqual([]);
       await subject.engine.close();
     },
   );
 
-  it("count in both directions, in tables, and anew after an open", async () => {
+  it("are counted in reverse scans and in tables, starting from zero after a reopen", async () => {
     const subject = await Subject.open();
     await subject.deleteAll();
     await subject.engine.put(bytes("a"), LAST);
@@ -104,7 +110,7 @@ describe("deletes in the way of reads of lsm", () => {
     });
     subject.engine = engine;
     await settle();
-    expect(subject.deletesOnDisk(), "the log was too long, and is a table").toBe(DELETES);
+    expect(subject.deletesOnDisk(), "the oversized log was flushed to a table").toBe(DELETES);
     events.length = 0;
     const backward = { reverse: true, lt: LAST };
     for (let read = 1; read < READS; read++) expect(await subject.firstKey(backward)).toBe("a");
@@ -117,7 +123,7 @@ describe("deletes in the way of reads of lsm", () => {
     await engine.close();
   });
 
-  it("stay as long as a snapshot needs them, and are not compacted in vain", async () => {
+  it("are kept, and trigger no compaction, while a snapshot needs them", async () => {
     const subject = await Subject.open();
     const { engine } = subject;
     await engine.compact();
@@ -141,11 +147,11 @@ describe("deletes in the way of reads of lsm", () => {
     await engine.close();
   });
 
-  it("hide older values of deeper levels at every step of the compaction", async () => {
+  it("hide older values in deeper levels at every step of the compaction", async () => {
     const subject = await Subject.open();
     const { engine } = subject;
     const random = seeded(5);
-    // Values of several ages are in several levels.
+    // Spreads values of different ages over several levels.
     for (let round = 0; round < 4; round++) {
       await engine.compact();
       for (let i = 0; i < 500; i++) await engine.put(key(random(DELETES)), bytes(`round${round}`));
@@ -163,7 +169,7 @@ describe("deletes in the way of reads of lsm", () => {
       await undefined;
       if (turn % 50 > 0) continue;
       const snapshot: Snapshot = engine.snapshot();
-      expect(await contents(engine), `turn ${turn}`).toEqual(expected);
+      expect(await contents(engine), `microtask ${turn}`).toEqual(expected);
       expect(await engine.get(key(random(4000)), snapshot)).toBeUndefined();
       snapshot.close();
       states++;

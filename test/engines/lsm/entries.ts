@@ -1,4 +1,4 @@
-// Entries, tables and merges of the lsm engine for tests, and what they should give by brute force.
+// Test helpers for lsm entries, tables and merges, and a brute-force model of the expected results.
 
 import { EntryKind, EntryRun } from "../../../engines/lsm/block.ts";
 import { EntrySource, MergedSources, TableFeeder } from "../../../engines/lsm/entry-source.ts";
@@ -11,7 +11,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 export interface Entry {
   readonly key: Uint8Array;
-  /** 0: older than every snapshot. */
+  /** 0 means older than every snapshot. */
   readonly sequence: number;
   readonly isDelete: boolean;
   readonly value: Uint8Array;
@@ -29,18 +29,21 @@ export function tombstone(key: Uint8Array, sequence: number): Entry {
   return { key, sequence, isDelete: true, value: NO_VALUE };
 }
 
-/** Keys ascending, the newest version of a key first: the order of a table. */
+/** The order of a table: keys ascending, and the newest version of a key first. */
 export function byKeyThenNewest(left: Entry, right: Entry): number {
   return Buffer.compare(left.key, right.key) || right.sequence - left.sequence;
 }
 
-/** Readable, for comparisons and failures. */
+/** Formats an entry as text, for comparisons and failure messages. */
 export function show({ key, sequence, isDelete, value }: Entry): string {
   const hex = Buffer.from(key).toString("hex");
   return `${hex}@${sequence}${isDelete ? " deleted" : `=${Buffer.from(value).toString("hex")}`}`;
 }
 
-/** A key with many relatives: a few prefixes, few bytes, the empty key and 0xff among them. */
+/**
+ * Returns a random key from a small alphabet with shared prefixes, including 0xff and the empty
+ * key.
+ */
 export function randomKey(random: (below: number) => number): Uint8Array {
   const tail = Uint8Array.from({ length: random(5) }, () => [0, 1, 0x61, 0xfe, 0xff][random(5)]!);
   const prefix = new Uint8Array([0, 0, 3, 150][random(4)]!).fill(0x6b);
@@ -52,7 +55,7 @@ function randomValue(random: (below: number) => number): Uint8Array {
   return new Uint8Array(length).fill(random(256));
 }
 
-/** Entries of different keys and versions, sequences from `from` up, each used once; sorted. */
+/** Returns sorted random entries, with unique sequence numbers that start at `from`. */
 export function randomEntries(
   random: (below: number) => number,
   count: number,
@@ -65,7 +68,7 @@ export function randomEntries(
   return entries.sort(byKeyThenNewest);
 }
 
-/** Writes a table with these entries, which are sorted; sequence 0 is kept as such. */
+/** Writes a table with the given sorted entries. A sequence number of 0 is stored as 0. */
 export function writeTable(
   fileSystem: FileSystem,
   id: number,
@@ -100,7 +103,9 @@ export function openTable(
   return new Table(file, facts, cache, counters);
 }
 
-/** All entries of groups of tables, merged; each group ascends, the newest group first. */
+/**
+ * Merges all entries of the groups of tables. Each group is in key order; the newest comes first.
+ */
 export function readGroups(groups: readonly (readonly Table[])[], reverse = false): Entry[] {
   const options = { reverse, start: undefined, aheadBytesMax: 4096, onRead: () => {} };
   const sources = groups.map(
@@ -119,10 +124,10 @@ export function readGroups(groups: readonly (readonly Table[])[], reverse = fals
 }
 
 /**
- * What a flush or a compaction has to keep of these versions, by the definition: what is newest,
- * and what is newest for a snapshot. `mayHoldOlder`: something older of the key may be elsewhere;
- * where not, the last that is kept loses its sequence, or goes if it is a delete. Undefined: a
- * flush.
+ * Returns the entries that a flush or a compaction must keep: the newest version of each key, and
+ * the newest that each snapshot can see. `mayHoldOlder` returns whether an older version of a key
+ * may exist elsewhere. If none can, the oldest kept version gets sequence number 0, or is dropped
+ * if it is a tombstone. For a flush, `mayHoldOlder` is undefined.
  */
 export function keptOf(
   entries: readonly Entry[],

@@ -1,6 +1,6 @@
-// Goal: background work that fails loses nothing that was acknowledged, says what happened,
-// leaves no file behind, and goes on when the cause is gone. Method: a run through several
-// levels is repeated with an error at one changing call of the file system after the other.
+// Checks that failed background work loses no acknowledged write, reports its error, leaves no
+// stray files, and resumes when the cause is gone. A run that fills several levels is repeated,
+// with an error at a different mutating file system call each time.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, Engine, EngineOptions } from "../../../engines/engine.ts";
@@ -17,7 +17,7 @@ import { expectOnlyListed, openTiny, settle, settled } from "./tiny-levels.ts";
 const STEPS = 260;
 const KEYS = 90;
 
-/** Remembers which call it was that failed. */
+/** Records the name of the call that failed. */
 class OneFault extends FaultyFileSystem {
   failed = "none";
 
@@ -31,7 +31,7 @@ class OneFault extends FaultyFileSystem {
   }
 }
 
-/** Has no room for tables, though for logs, when it is told so. */
+/** While `isFull` is set, creating a table fails with ENOSPC, but logs can still be written. */
 class NoTables extends MemoryFileSystem {
   isFull = false;
 
@@ -43,10 +43,10 @@ class NoTables extends MemoryFileSystem {
   }
 }
 
-/** Once it is told so, a table cannot be created, and a later manifest is not surely there. */
+/** Once armed, fails the creation of a table, and then the folder sync after a later manifest. */
 class TwoFaults extends MemoryFileSystem {
   next: "none" | "table" | "manifest" | "folder" = "none";
-  /** So many tables can still be created, and then so many manifests be replaced. */
+  /** The numbers of table creations, and then of manifest replacements, that still succeed. */
   tablesSpared = 0;
   manifestsSpared = 0;
 
@@ -80,7 +80,7 @@ interface Failing {
   readonly codes: Set<string>;
 }
 
-/** Writes on through errors; every one must be an EngineError. */
+/** Keeps writing despite errors, each of which must be an EngineError. */
 async function writeThrough({ engine, acknowledged, codes }: Failing, steps: number, seed: number) {
   const random = seeded(seed);
   const note = (error: unknown) => {
@@ -104,7 +104,7 @@ async function writeThrough({ engine, acknowledged, codes }: Failing, steps: num
 }
 
 describe("lsm when two parts of a compaction fail", () => {
-  it("keeps what the manifest may list", async () => {
+  it("keeps every file that the manifest may list", async () => {
     const fileSystem = new TwoFaults();
     const acknowledged = new Map<string, string>();
     const engine = await openTiny(fileSystem);
@@ -116,11 +116,11 @@ describe("lsm when two parts of a compaction fail", () => {
     }
     await settle();
     fileSystem.next = "table";
-    // The table of the memtable, and one of three parts that are merged at once.
+    // Spares the table of the flush. The fault hits one of three parts that are merged at once.
     fileSystem.tablesSpared = 1;
     fileSystem.manifestsSpared = 1;
     await expect(engine.compact()).rejects.toThrow();
-    expect(fileSystem.next, "both errors came").toBe("none");
+    expect(fileSystem.next, "both faults must have been injected").toBe("none");
     const there = fileSystem.listSync(STORE_DIR);
     const listed = readManifest(fileSystem, STORE_DIR)!.map(({ name }) => name);
     expect(listed.filter((name) => !there.includes(name))).toEqual([]);
@@ -131,14 +131,14 @@ describe("lsm when two parts of a compaction fail", () => {
   });
 });
 
-describe("lsm when one call fails", () => {
+describe("lsm when one file system call fails", () => {
   it.each<[string, EngineOptions["settings"], number]>([
     ["ENOSPC", {}, 2],
     ["EIO", {}, 2],
-    // Values are of up to 2500 bytes.
+    // The test's values have up to 2500 bytes, so this stores some in value files.
     ["EIO", { largeValueBytes: 1000 }, 7],
   ])(
-    "with %s, refuses, loses nothing, and goes on without being opened again: %o",
+    "with %s, reports the error, loses nothing, and continues without a reopen: %o",
     async (code, settings, shift) => {
       const whole = new FaultyFileSystem({}, new MemoryFileSystem());
       const plain = await openTiny(whole, { settings });
@@ -159,13 +159,14 @@ describe("lsm when one call fails", () => {
         if (!codes.has("ENGINE_READ_ONLY")) {
           const later = new Set<string>();
           await writeThrough({ engine, acknowledged, codes: later }, 60, 6);
-          expect([...later], `${what}: goes on`).toEqual([]);
+          expect([...later], `${what}: errors of later writes`).toEqual([]);
           await engine.compact();
           await settle();
           expect(await contents(engine), what).toEqual(acknowledged);
           expect((await engine.verify()).problems, what).toEqual([]);
-          // What could not be removed is removed at the next open.
-          if (fileSystem.failed !== "remove") expectOnlyListed(memory, `${what}, going on`);
+          // A file that could not be removed is removed at the next open.
+          if (fileSystem.failed !== "remove")
+            expectOnlyListed(memory, `${what}, after later writes`);
         }
         await engine.close().catch((error) => expect(error, what).toBeInstanceOf(EngineError));
         expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
@@ -189,14 +190,14 @@ describe("lsm when one call fails", () => {
     ["group", "tick"],
     ["sync", "one"],
   ])(
-    "at %s, by %s, takes no more writes when nobody knows which manifest holds",
+    "at durability %s with grouping %s, becomes read-only if a manifest may not be durable",
     async (level, by) => {
       const options = { durability: level, writeGrouping: by };
       const counted = new FaultyFileSystem({ only: "syncDir" }, new MemoryFileSystem());
       await (await openTiny(counted, options)).close();
       let readOnly = 0;
       for (let failAt = counted.operations; failAt < 40; failAt++) {
-        const what = `sync ${failAt} of the folder`;
+        const what = `folder sync ${failAt}`;
         const memory = new MemoryFileSystem();
         const fileSystem = new FaultyFileSystem({ failAt, code: "EIO", only: "syncDir" }, memory);
         const engine = await openTiny(fileSystem, options);
@@ -211,7 +212,8 @@ describe("lsm when one call fails", () => {
             if (!(error instanceof EngineError)) throw error;
             codes.push(error.code);
           }
-          // Some of the work that a write makes due is done before the next one, some beside it.
+          // Some background work finishes before the next write, and some runs concurrently with
+          // it.
           for (let turn = i % 9; turn > 0; turn--) await undefined;
         }
         await settle();
@@ -235,7 +237,7 @@ describe("lsm when one call fails", () => {
     },
   );
 
-  it("refuses those who wait for a flush that fails, and goes on once there is room", async () => {
+  it("rejects writers that wait for a failed flush, and resumes when space is freed", async () => {
     const fileSystem = new NoTables();
     const engine = await openTiny(fileSystem);
     const value = bytes("v".repeat(10_000));
@@ -264,7 +266,7 @@ describe("lsm when one call fails", () => {
     await again.close();
   });
 
-  it("leaves no logs behind when a full disk refuses one memtable after the other", async () => {
+  it("leaves no stray logs when a full disk fails repeated memtable switches", async () => {
     const memory = new MemoryFileSystem();
     const fileSystem = new FaultyFileSystem({}, memory);
     const engine = await openTiny(fileSystem);

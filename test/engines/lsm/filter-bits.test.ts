@@ -1,4 +1,5 @@
-// Bits by run take the memory of equal bits, and give fewer false positives.
+// Allocating filter bits per run uses the same memory as a uniform allocation, and gives fewer
+// false positives.
 
 import { describe, expect, it, test } from "vitest";
 import { computeRunFilterBits } from "../../../engines/lsm/filter-bits.ts";
@@ -9,11 +10,12 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 const KEYS = 20_000;
 
-describe("bits of runs", () => {
+describe("the filter bits per key of each run", () => {
   const runs = [2 ** 14, 2 ** 17, 2 ** 20];
 
-  it("are those of Monkey for a tree of three levels", () => {
-    // With a size ratio of 8 and 10 bits on average. The rates differ by the same factor as sizes.
+  it("match the Monkey allocation for a tree of three levels", () => {
+    // The size ratio is 8, with 10 bits per key on average. False-positive rates are proportional
+    // to the run sizes.
     const bits = runs.map((_, at) => computeRunFilterBits(runs, at, 10, "bloom"));
     expect(bits).toEqual([18, 14, 9]);
     const all = runs.reduce((sum, keys) => sum + keys, 0);
@@ -21,7 +23,7 @@ describe("bits of runs", () => {
     expect(Math.abs(used / all - 10)).toBeLessThan(0.6);
   });
 
-  it("are equal for runs of one size, and none for a run that is too large", () => {
+  it("are equal for runs of equal size, and zero for a run that is too large", () => {
     expect([0, 1, 2].map((at) => computeRunFilterBits([9, 9, 9], at, 10, "fuse"))).toEqual([
       10, 10, 10,
     ]);
@@ -31,7 +33,7 @@ describe("bits of runs", () => {
   });
 });
 
-/** Reads absent keys between those that are there. Returns the false positives per get. */
+/** Reads absent keys between existing ones, and returns the false positives per get. */
 async function falsePositives(settings: Record<string, string | boolean>) {
   const fileSystem = new MemoryFileSystem();
   const sizes = { tiered: true, memtableBytes: 65_536, level0Trigger: 6 };
@@ -53,7 +55,7 @@ async function falsePositives(settings: Record<string, string | boolean>) {
   return { perGet: positives / KEYS, runs };
 }
 
-test("a store with fuse filters, and with bits by run, reads fewer blocks in vain", async () => {
+test("fuse filters and per-run filter bits each reduce a store's false positives", async () => {
   const plain = await falsePositives({});
   const fuse = await falsePositives({ filter: "fuse" });
   const byRun = await falsePositives({ filter: "fuse", filterBitsByRun: true });

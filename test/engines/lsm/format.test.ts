@@ -1,4 +1,5 @@
-// The hex in FORMAT.md is a table that the engine reads, and writes again; so is the manifest.
+// Checks that the engine reads the example table and manifest in FORMAT.md, and writes the same
+// bytes.
 
 import fs from "node:fs";
 import { describe, expect, it } from "vitest";
@@ -20,7 +21,7 @@ const ENTRIES = [
   tombstone(bytes("kiwi"), 8),
 ];
 
-/** What stands in the first block of the page that is marked so. */
+/** Returns the contents of the page's first code block with the given language tag. */
 function blockOf(mark: string): string {
   return new RegExp(`\`\`\`${mark}\\n([\\s\\S]*?)\`\`\``).exec(PAGE)![1]!;
 }
@@ -32,8 +33,8 @@ function exampleFile(mark = "hex"): Uint8Array {
   return Uint8Array.from(Buffer.from(digits, "hex"));
 }
 
-describe("FORMAT.md of lsm", () => {
-  it("has a table that is read as it says", () => {
+describe("the FORMAT.md of lsm", () => {
+  it("has an example table that decodes as described", () => {
     const content = exampleFile();
     const fileSystem = new MemoryFileSystem(new Map([[getTablePath(STORE_DIR, ID), content]]));
     const file = fileSystem.openSync(getTablePath(STORE_DIR, ID), "read");
@@ -59,13 +60,13 @@ describe("FORMAT.md of lsm", () => {
     expect(table.map().index.offsets).toEqual(Float64Array.of(0, 0x47, 0x5c));
   });
 
-  it("has a table that is written the same again", () => {
+  it("has an example table that the engine writes byte for byte", () => {
     const fileSystem = new MemoryFileSystem();
     writeTable(fileSystem, ID, ENTRIES, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
     expect(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toEqual(exampleFile());
   });
 
-  it("explains bytes that stand where it says", () => {
+  it("lists the correct bytes at each offset", () => {
     const content = exampleFile();
     const rows = [...PAGE.matchAll(/^\| 0x([0-9a-f]+) +\| (.*?) +\|/gm)];
     expect(rows.length).toBeGreaterThan(12);
@@ -75,14 +76,14 @@ describe("FORMAT.md of lsm", () => {
         const hex = shown!.replaceAll(/[ .]/g, "");
         const there = Buffer.from(content.subarray(at, at + hex.length / 2)).toString("hex");
         expect(there, row).toBe(hex);
-        // Only the bytes before those that are left out are known.
+        // The offsets after an ellipsis are unknown.
         if (shown!.includes("...")) break;
         at += hex.length / 2;
       }
     }
   });
 
-  it("has a manifest that is read, and written the same again", () => {
+  it("has an example manifest that round-trips", () => {
     const example = blockOf("manifest");
     const fileSystem = new MemoryFileSystem(new Map([[`${STORE_DIR}/MANIFEST`, bytes(example)]]));
     const entries = readManifest(fileSystem, STORE_DIR)!;
@@ -95,7 +96,7 @@ describe("FORMAT.md of lsm", () => {
     expect(text(fileSystem.readFileSync(`${STORE_DIR}/MANIFEST`))).toBe(example);
   });
 
-  it("has a value file, and the entry that points to it, as they are written", () => {
+  it("shows a value file and its pointer entry as the engine writes them", () => {
     const fileSystem = new MemoryFileSystem();
     const options = { blockBytes: 64, filterBitsPerKey: 0, compress: false, largeValueBytes: 16 };
     writeTable(fileSystem, ID, [put(bytes("key1"), 9, bytes("0123456789abcdef"))], options);
@@ -106,7 +107,7 @@ describe("FORMAT.md of lsm", () => {
     expect(table.startsWith(entry!.replaceAll(" ", ""))).toBe(true);
   });
 
-  it("names the formats that the engine writes", () => {
+  it("names the format versions that the engine writes", () => {
     expect(PAGE).toContain("`ringbench-engine lsm 1`, or `2` from");
     expect(PAGE).toContain(`or \`${LSM_IDENTITY.formatMax}\` from the first fuse filter on`);
   });

@@ -1,5 +1,5 @@
-// A fuse filter never says no to a key that is there, and yes to others once in 2^width. Its tables
-// are in folders that older releases refuse.
+// A fuse filter has no false negatives, and a false-positive rate of 1 in 2^width. A folder with
+// fuse filters gets a format version that older releases reject.
 
 import { describe, expect, it, test } from "vitest";
 import { openFilter } from "../../../engines/lsm/filter.ts";
@@ -19,12 +19,13 @@ function hashesOf(prefix: string, count: number): Uint32Array {
 }
 
 describe("a fuse filter", () => {
-  it.each([1, 2, 3, 7, 100, 5000, 30_000])("of %i keys has all of them", (count) => {
+  it.each([1, 2, 3, 7, 100, 5000, 30_000])("of %i keys has no false negatives", (count) => {
     const hashes = hashesOf("key", count);
     for (let bits = 2; bits <= 18; bits++) {
       const filter = new FuseFilter(buildFuse(hashes.slice(), bits), computeFuseWidth(bits));
       const lost = hashes.find((hash) => !filter.mayContain(hash));
-      if (lost !== undefined) expect.fail(`hash ${lost} is there, at ${bits} bits a key`);
+      if (lost !== undefined)
+        expect.fail(`false negative for hash ${lost} at ${bits} bits per key`);
     }
   });
 
@@ -34,19 +35,22 @@ describe("a fuse filter", () => {
     [10, 8],
     [14, 12],
     [64, 16],
-  ])("at %i bits a key has fingerprints of %i bits, and their rate", (bits, width) => {
-    const present = hashesOf("key", 100_000);
-    const built = buildFuse(present.slice(), bits);
-    expect(computeFuseWidth(bits)).toBe(width);
-    expect((built.length * 8) / present.length).toBeLessThan(1.2 * width);
-    const filter = new FuseFilter(built, width);
-    const positives = hashesOf("other", ABSENT).filter((hash) => filter.mayContain(hash)).length;
-    // Four standard deviations, and a key in 100,000 has the hash of another one.
-    const expected = ABSENT / 2 ** width;
-    expect(Math.abs(positives - expected)).toBeLessThan(4 * Math.sqrt(expected) + 30);
-  });
+  ])(
+    "at %i bits per key has %i-bit fingerprints, and the matching false-positive rate",
+    (bits, width) => {
+      const present = hashesOf("key", 100_000);
+      const built = buildFuse(present.slice(), bits);
+      expect(computeFuseWidth(bits)).toBe(width);
+      expect((built.length * 8) / present.length).toBeLessThan(1.2 * width);
+      const filter = new FuseFilter(built, width);
+      const positives = hashesOf("other", ABSENT).filter((hash) => filter.mayContain(hash)).length;
+      // Allows four standard deviations, plus the roughly 1 in 100,000 keys whose hashes collide.
+      const expected = ABSENT / 2 ** width;
+      expect(Math.abs(positives - expected)).toBeLessThan(4 * Math.sqrt(expected) + 30);
+    },
+  );
 
-  it("takes equal hashes, and is empty without keys or bits", () => {
+  it("accepts duplicate hashes, and is empty for no keys or zero bits", () => {
     const built = buildFuse(Uint32Array.of(5, 7, 5, 5, 0xffff_ffff, 7), 10);
     const filter = new FuseFilter(built, computeFuseWidth(10));
     expect([5, 7, 0xffff_ffff].every((hash) => filter.mayContain(hash))).toBe(true);
@@ -54,19 +58,20 @@ describe("a fuse filter", () => {
     expect(buildFuse(Uint32Array.of(1), 0)).toHaveLength(0);
   });
 
-  it("of many keys is cut into partitions", () => {
-    // Hashes in order, so that no key needs to be made.
+  it("of many keys is split into partitions", () => {
+    // Evenly spaced hashes avoid the cost of creating the keys.
     const hashes = Uint32Array.from({ length: 2_200_000 }, (_, i) => i * 1952);
     const built = buildFuse(hashes, 3);
     expect(built.subarray(0, 4)).toEqual(Uint8Array.of(3, 0, 0, 0));
     const filter = new FuseFilter(built, computeFuseWidth(3));
-    for (const hash of hashes) if (!filter.mayContain(hash)) expect.fail(`hash ${hash} is there`);
+    for (const hash of hashes)
+      if (!filter.mayContain(hash)) expect.fail(`false negative for hash ${hash}`);
   });
 });
 
 const FUSE = { filter: "fuse", filterBitsPerKey: 10, blockBytes: 64, compress: false } as const;
 
-test("a table says which filter it has, and is read without one of an unknown kind", () => {
+test("a table records its filter kind, and a filter of unknown kind is ignored", () => {
   const fileSystem = new MemoryFileSystem();
   const entries = Array.from({ length: 50 }, (_, i) => put(bytes(`k${10 + i}`), 1, bytes("v")));
   const { id } = writeTable(fileSystem, 3, entries, FUSE);
@@ -80,7 +85,7 @@ test("a table says which filter it has, and is read without one of an unknown ki
   expect(openFilter({ ...facts, filterLength: 0 }, new Uint8Array(0))).toBeUndefined();
 });
 
-test("a folder has the third format from the first fuse filter on, and keeps it", async () => {
+test("a folder gets format 3 with its first fuse filter, and keeps it", async () => {
   const fileSystem = new MemoryFileSystem();
   const mark = () => text(fileSystem.readFileSync(`${STORE_DIR}/ENGINE`));
   const write = async (settings: object) => {
@@ -93,12 +98,12 @@ test("a folder has the third format from the first fuse filter on, and keeps it"
   expect(mark()).toMatch(/^ringbench-engine lsm 1\n/);
   await write({ filter: "fuse" });
   expect(mark()).toMatch(/^ringbench-engine lsm 3\n/);
-  // Also once all tables have Bloom filters again, or value files.
+  // The format stays 3 even after all tables have Bloom filters again, or value files.
   await write({ filter: "bloom", largeValueBytes: 64 });
   expect(mark()).toMatch(/^ringbench-engine lsm 3\n/);
   const engine = await open(lsmModule, STORE_DIR, { fileSystem });
   expect(text((await engine.get(bytes("key42")))!)).toBe("value42");
   await engine.close();
   const wrong = open(lsmModule, STORE_DIR, { fileSystem, settings: { filter: "cuckoo" } });
-  await expect(wrong).rejects.toThrow("must be bloom or fuse, not cuckoo");
+  await expect(wrong).rejects.toThrow("must be bloom or fuse, got cuckoo");
 });

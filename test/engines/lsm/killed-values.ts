@@ -1,4 +1,4 @@
-// What killed-writer.ts writes, by the number of the write.
+// The keys and values that killed-writer.ts writes, by write number.
 
 import { bytes } from "../support/stores.ts";
 
@@ -8,12 +8,12 @@ export function writtenKey(i: number): Uint8Array {
   return bytes(`key${String((i * 37) % KEYS).padStart(4, "0")}`);
 }
 
-/** Undefined: a delete. */
+/** Returns undefined if write `i` is a delete. */
 export function writtenValue(i: number): Uint8Array | undefined {
   return i % 6 === 5 ? undefined : bytes(`${i}:${"v".repeat(900)}`);
 }
 
-/** The state after the first `count` writes: of each key the last value, as text. */
+/** Returns the state after the first `count` writes: the last value of each key, as text. */
 export function stateAfter(count: number): Map<string, string> {
   const state = new Map<string, string>();
   for (let i = 0; i < count; i++) {

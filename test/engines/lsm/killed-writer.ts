@@ -1,5 +1,5 @@
-// A process that writes until it is killed. It prints, for each write that was acknowledged, its
-// number, and a line when a flush or a compaction on the worker begins and ends.
+// A process that writes until it is killed. It prints the number of each acknowledged write, and a
+// line whenever a flush or a compaction begins or ends on the worker thread.
 
 import fs from "node:fs";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
@@ -9,7 +9,7 @@ import { TINY_LEVELS } from "./tiny-levels.ts";
 
 const [dir = ""] = process.argv.slice(2);
 
-/** One write(2), so that nothing is kept back in this process. */
+/** Prints with a single write(2), so that no output is buffered in this process. */
 function tell(line: string): void {
   fs.writeSync(1, `${line}\n`);
 }
@@ -30,6 +30,6 @@ for (let i = 0; ; i++) {
   const value = writtenValue(i);
   await (value === undefined ? engine.delete(key) : engine.put(key, value));
   tell(`wrote ${i}`);
-  // A sync waits for the device, and lets the results of the worker come in meanwhile.
+  // A sync waits for the device, which gives the worker's results time to arrive.
   if (i % 20 === 0) await engine.flush();
 }

@@ -1,5 +1,5 @@
-// Goal: a memtable answers as of every open snapshot, in any order, also after writes were undone.
-// Method: random writes, undone groups and snapshots against the list of all that was written.
+// Checks that a memtable serves reads at every open snapshot, in both directions, even after writes
+// were rolled back. Random writes, rollbacks and snapshots are compared with a list of all writes.
 
 import { describe, expect, it } from "vitest";
 import { EntryRun } from "../../../engines/lsm/block.ts";
@@ -21,7 +21,7 @@ function anyFile(): File {
   return fileSystem.openSync(`${STORE_DIR}/000001.log`, "create");
 }
 
-/** A memtable with what the log does for it, and the list of what is in it. */
+/** A memtable with a stand-in for its log, and a list of the entries that it should contain. */
 class Subject {
   readonly image = LogImage.allocate(1024 * 1024);
   readonly memtable = new Memtable({ id: 1, file: anyFile() }, this.image);
@@ -59,7 +59,7 @@ class Subject {
     this.#end = this.#committedEnd;
   }
 
-  /** What a reader as of `sequence` has to see, in order. */
+  /** Returns the entries that a reader at `sequence` must see, in key order. */
   visible(sequence: number): Entry[] {
     const newest = new Map<string, Entry>();
     for (const entry of this.entries) {
@@ -114,7 +114,7 @@ function expectAsOf(subject: Subject, sequence: number, keys: Iterable<Uint8Arra
 }
 
 describe("a memtable", () => {
-  it("answers as of every open snapshot, after random writes, some of them undone", () => {
+  it("serves every open snapshot correctly after random writes and rollbacks", () => {
     for (let seed = 1; seed <= 25; seed++) {
       const random = seeded(seed);
       const subject = new Subject();
@@ -127,7 +127,7 @@ describe("a memtable", () => {
         } else if (action < 15) subject.commit();
         else if (action < 17) subject.rollback();
         else if (action < 19) {
-          // A snapshot of what is committed: that of a write which is undone sees nothing of it.
+          // Commits first, because a snapshot does not see a write that is later rolled back.
           subject.commit();
           subject.snapshots.add(subject.sequence);
         } else subject.snapshots.delete([...subject.snapshots][0] ?? -1);
@@ -139,7 +139,7 @@ describe("a memtable", () => {
     }
   });
 
-  it("shows nothing of another key where an overwrite was undone", () => {
+  it("does not return another key's record where an overwrite was rolled back", () => {
     const subject = new Subject();
     subject.write(bytes("k1"), bytes("one"));
     subject.commit();
@@ -149,10 +149,10 @@ describe("a memtable", () => {
     subject.write(bytes("k2"), bytes("new"));
     subject.commit();
     expect(subject.get(bytes("k2"), 1)).toBeUndefined();
-    expectAsOf(subject, 1, [bytes("k1"), bytes("k2")], "as of 1");
+    expectAsOf(subject, 1, [bytes("k1"), bytes("k2")], "at sequence 1");
   });
 
-  it("keeps many keys in order while they come, and finds all of them when it grows", () => {
+  it("keeps many keys in order, and finds all of them after it has grown", () => {
     const subject = new Subject();
     const random = seeded(2);
     const keys = Array.from({ length: 13_000 }, () => bytes(`${random(2 ** 30)}`));
@@ -166,7 +166,7 @@ describe("a memtable", () => {
     expect(memoryBytes).toBeGreaterThan(subject.image.capacityBytes);
   });
 
-  it("goes on with a scan where it was when keys come in or are undone", () => {
+  it("keeps the position of a scan while keys are added or rolled back", () => {
     for (const reverse of [false, true]) {
       const subject = new Subject();
       for (let i = 0; i < 400; i++)
@@ -190,7 +190,7 @@ describe("a memtable", () => {
     }
   });
 
-  it("is made again from its log, and has what it had", () => {
+  it("is rebuilt from its log with the same contents", () => {
     const subject = new Subject();
     for (let i = 0; i < 300; i++)
       subject.write(bytes(`key${i % 70}`), i % 5 === 0 ? undefined : bytes(`${i}`));

@@ -1,6 +1,6 @@
-// Goal: whatever is written, read, opened again, flushed and compacted in whatever order, the
-// engine answers like a sorted map, through all of its levels. Method: seeded random operations
-// (random-run.ts) on a store whose levels are a few tables each.
+// Checks that the engine behaves like a sorted map across all its levels, for any order of writes,
+// reads, reopens, flushes and compactions. Seeded random operations (random-run.ts) run on a store
+// with only a few tables per level.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -27,7 +27,7 @@ async function runSeed(
   return run.tally;
 }
 
-/** The day's run has the last four of them. */
+/** The regular run uses only the last four settings; the nightly run uses all of them. */
 const INLINE: readonly Settings[] = [
   { compress: false },
   { compress: false, blockBytes: 512, levelBaseBytes: 8192, level0Trigger: 3 },
@@ -38,8 +38,8 @@ const INLINE: readonly Settings[] = [
   { compaction: "lazy-leveled", compress: false },
 ];
 
-describe("lsm against a sorted map", () => {
-  it.each(INLINE.slice(NIGHTLY ? 0 : 3))("answers the same, inline, with %o", async (settings) => {
+describe("lsm compared with a sorted map", () => {
+  it.each(INLINE.slice(NIGHTLY ? 0 : 3))("matches with inline work: %o", async (settings) => {
     let deepest = 0;
     let moves = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
@@ -56,12 +56,12 @@ describe("lsm against a sorted map", () => {
     }
     const { tiered, largeValueBytes, compaction } = settings;
     if (tiered === true || largeValueBytes !== undefined || compaction !== undefined) return;
-    expect(deepest, "levels that had tables").toBeGreaterThanOrEqual(3);
-    expect(moves, "tables that went deeper as they were").toBeGreaterThan(0);
+    expect(deepest, "the deepest level that had tables").toBeGreaterThanOrEqual(3);
+    expect(moves, "tables moved to a deeper level unchanged").toBeGreaterThan(0);
   });
 
   it.each<Settings>(NIGHTLY ? [{}, { tiered: true }] : [{}])(
-    "and on a worker, with %o",
+    "matches with a worker thread: %o",
     async (settings) => {
       await inTempDir(async (temporary) => {
         const dir = path.join(temporary, "store");

@@ -12,7 +12,7 @@ import {
   waitForEventLoopTick,
 } from "../../../../cluster/simulation/world/guard.ts";
 
-/** What must not be asked for, by the name that the error has. */
+/** Calls that are forbidden in a simulation, keyed by the name that appears in the error. */
 const STRAYS: Readonly<Record<string, () => unknown>> = {
   setInterval: () => setInterval(() => {}, 1),
   setImmediate: () => setImmediate(() => {}),
@@ -31,35 +31,38 @@ const STRAYS: Readonly<Record<string, () => unknown>> = {
   "sqlite.prepare": () => new DatabaseSync(":memory:").prepare("SELECT 1"),
 };
 
-describe("the guard of virtual time", () => {
+describe("the guard against non-deterministic calls in a simulation", () => {
   test("a real timer fails the run, even when the code caught the error", async () => {
     const stray = runIsolated(async () => {
       try {
         setTimeout(() => {}, 1);
       } catch {
-        // As a careless product would.
+        // Careless code under test would swallow the error like this.
       }
     });
     await expect(stray).rejects.toThrow(StrayCallError);
   });
 
-  test.each(Object.entries(STRAYS))("%s is out of reach, also after a turn", async (name, call) => {
-    await expect(runIsolated(async () => void call())).rejects.toThrow(`${name} was called`);
-    const later = runIsolated(async () => {
-      await waitForEventLoopTick();
-      call();
-    });
-    await expect(later).rejects.toThrow(StrayCallError);
-  });
+  test.each(Object.entries(STRAYS))(
+    "rejects %s, even after an event-loop tick",
+    async (name, call) => {
+      await expect(runIsolated(async () => void call())).rejects.toThrow(`${name} was called`);
+      const later = runIsolated(async () => {
+        await waitForEventLoopTick();
+        call();
+      });
+      await expect(later).rejects.toThrow(StrayCallError);
+    },
+  );
 
-  test("promises of files and timers are out of reach too", async () => {
+  test("also rejects the promise-based file and timer functions", async () => {
     const reading = runIsolated(async () => void (await readFile("package.json")));
     await expect(reading).rejects.toThrow("readFile was called");
     const waiting = runIsolated(async () => void (await pause(1)));
     await expect(waiting).rejects.toThrow("setTimeout was called");
   });
 
-  test("what gives the same whenever it is called is not", async () => {
+  test("allows deterministic calls", async () => {
     await runIsolated(async () => {
       expect(new Date(5).getTime()).toBe(5);
       expect(gzipSync(new Uint8Array(1)).length).toBeGreaterThan(1);
@@ -67,9 +70,9 @@ describe("the guard of virtual time", () => {
     });
   });
 
-  test("who lives in the same process, and is not of the run, is left in peace", async () => {
+  test("does not affect code in the same process that is not part of the run", async () => {
     const seen: unknown[] = [];
-    // Begun outside, it goes on while the run does.
+    // This promise starts outside the run, and continues while the run is in progress.
     const host = waitForEventLoopTick().then(() =>
       seen.push(Date.now() > 0, existsSync("package.json")),
     );
@@ -80,7 +83,7 @@ describe("the guard of virtual time", () => {
     await host;
   });
 
-  test("everything works again afterwards", async () => {
+  test("restores the real functions after the run", async () => {
     const before = [globalThis.Date, Date.now, setImmediate];
     await expect(runIsolated(async () => {})).resolves.toBeUndefined();
     expect([globalThis.Date, Date.now, setImmediate]).toEqual(before);

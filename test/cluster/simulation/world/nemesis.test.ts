@@ -18,8 +18,8 @@ function draw(seed: number, deadMax = 1): SimulatedFault[] {
   return drawFaults(new Random(seed), settings);
 }
 
-describe("a schedule of faults", () => {
-  test("is the seed's own, and all of it lies within the chaos", () => {
+describe("a fault schedule", () => {
+  test("is determined by the seed, and lies entirely within the fault phase", () => {
     expect(draw(1)).toEqual(draw(1));
     expect(draw(1)).not.toEqual(draw(2));
     for (let seed = 0; seed < 50; seed++) {
@@ -31,7 +31,7 @@ describe("a schedule of faults", () => {
     }
   });
 
-  test("has every kind in some seed, and not every kind in each", () => {
+  test("uses every fault kind in some seed, but only a subset in others", () => {
     const kindsOf = (seed: number): Set<string> => new Set(draw(seed).map(({ kind }) => kind));
     const all = new Set<string>();
     let smallest = KINDS.length;
@@ -44,7 +44,7 @@ describe("a schedule of faults", () => {
     expect(smallest).toBeLessThan(KINDS.length - 2);
   });
 
-  test("takes down no more machines at a time than it may", () => {
+  test("takes down no more machines at a time than deadMax allows", () => {
     for (let seed = 0; seed < 50; seed++) {
       const deaths = draw(seed).flatMap((fault) =>
         ["kill", "kill-in-write", "power-loss", "disk-loss"].includes(fault.kind) &&
@@ -59,7 +59,7 @@ describe("a schedule of faults", () => {
     }
   });
 
-  test("leaves room on the disk of a machine that starts", () => {
+  test("drops a full-disk fault that overlaps with the startup of its machine", () => {
     const full = { kind: "full-disk", atMs: 2000, forMs: 100, node: "n1", freeBytes: 0 } as const;
     const isKept = (death: SimulatedFault): boolean =>
       dropFullDisksAtStartup([death, full]).length === 2;
@@ -73,8 +73,8 @@ describe("a schedule of faults", () => {
   });
 });
 
-describe("faults on the stage", () => {
-  test("what is flaky is so on the links of clients as well", async () => {
+describe("fault injection", () => {
+  test("a flaky network also affects the links of clients", async () => {
     const percents = { duplicatePercent: 3, reorderPercent: 5 };
     const faults: SimulatedFault[] = [
       { kind: "flaky", atMs: 100, forMs: 100, lossPercent: 10, ...percents },
@@ -93,7 +93,7 @@ describe("faults on the stage", () => {
     expect(seen).toEqual([0, 0, 10, 10, 0, 0]);
   });
 
-  test("that overlap take away only what they brought", async () => {
+  test("when faults overlap, the end of one removes only its own effect", async () => {
     const percents = { duplicatePercent: 3, reorderPercent: 5 };
     const faults: SimulatedFault[] = [
       { kind: "flaky", atMs: 100, forMs: 400, lossPercent: 10, ...percents },
@@ -120,7 +120,7 @@ describe("faults on the stage", () => {
     ]);
   });
 
-  test("a blackout takes all down, and all come back", async () => {
+  test("a blackout kills all nodes, and all of them restart", async () => {
     const starts: string[] = [];
     const world = new World({
       random: new Random(1),
@@ -134,7 +134,7 @@ describe("faults on the stage", () => {
     });
     await world.run(1000, 0);
     expect(starts.slice(4).sort()).toEqual(NODES.map((node) => `${node} 150`));
-    // Nothing was written, so that nothing was lost but the processes.
+    // Nothing was written, so no data was lost and the faults count as plain kills.
     expect(world.counts.byKind()).toEqual({ kill: 4 });
   });
 });

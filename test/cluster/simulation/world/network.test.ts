@@ -13,7 +13,7 @@ interface Seen {
   readonly faults: Record<string, number>;
 }
 
-/** Sends so many datagrams from a to b, one each millisecond, over a link in that state. */
+/** Sends `DATAGRAMS` datagrams from a to b, one per millisecond, over a link in the given state. */
 async function sendAll(
   seed: number,
   state: Partial<LinkState>,
@@ -43,7 +43,7 @@ async function sendAll(
 }
 
 describe("the simulated network", () => {
-  test("delivers everything once when nothing is wrong, each with a delay", async () => {
+  test("delivers each datagram once, with a delay, when there are no faults", async () => {
     const { numbers, timesUs, faults } = await sendAll(1, {});
     expect([...numbers].sort((a, b) => a - b)).toEqual(
       Array.from({ length: DATAGRAMS }, (_, i) => i),
@@ -54,7 +54,7 @@ describe("the simulated network", () => {
     expect(faults).toEqual({});
   });
 
-  test("loses and doubles about as many as it was told, and counts them", async () => {
+  test("drops and duplicates about the configured percentage, and counts them", async () => {
     const lost = await sendAll(2, { lossPercent: 10 });
     expect(lost.faults.loss).toBe(DATAGRAMS - lost.numbers.length);
     expect(lost.faults.loss! / DATAGRAMS).toBeCloseTo(0.1, 1);
@@ -63,20 +63,20 @@ describe("the simulated network", () => {
     expect(twice.faults.duplicate! / DATAGRAMS).toBeCloseTo(0.2, 1);
   });
 
-  test("to another data centre there is the way, the same on a slow node", async () => {
+  test("adds the WAN delay between data centres, which a slow node does not multiply", async () => {
     const distance = { oneWayMs: 100, jitterMs: 20 };
     const wayMs = async (slowness: number): Promise<number[]> => {
       const { numbers, timesUs } = await sendAll(5, {}, slowness, distance);
       return numbers.map((number, i) => timesUs[i]! / 1000 - number).sort((a, b) => a - b);
     };
-    const ways = await wayMs(1);
-    expect(ways[0]).toBeGreaterThan(100);
-    expect(ways[DATAGRAMS / 2]).toBeLessThan(106);
-    expect(ways.at(-1)).toBeLessThan(125);
+    const delaysMs = await wayMs(1);
+    expect(delaysMs[0]).toBeGreaterThan(100);
+    expect(delaysMs[DATAGRAMS / 2]).toBeLessThan(106);
+    expect(delaysMs.at(-1)).toBeLessThan(125);
     expect((await wayMs(10))[DATAGRAMS / 2]).toBeLessThan(112);
   });
 
-  test("what must not arrive twice does not", async () => {
+  test('never duplicates a datagram that is sent in "once" mode', async () => {
     const scheduler = new Scheduler(new Random(1));
     const network = new SimulatedNetwork(scheduler, new Random(2), new FaultCounts());
     let received = 0;
@@ -90,21 +90,21 @@ describe("the simulated network", () => {
     expect(received).toBe(3);
   });
 
-  test("a link that is cut drops, and says by what", async () => {
+  test("a cut link drops datagrams, and counts them by kind of fault", async () => {
     const parted = await sendAll(4, { partitions: 1 });
     expect(parted.numbers).toEqual([]);
     expect(parted.faults).toEqual({ partition: DATAGRAMS });
     expect((await sendAll(4, { oneWayCuts: 1 })).faults).toEqual({ "one-way": DATAGRAMS });
   });
 
-  test("a clogged link delivers nothing before the clog is over, and then all", async () => {
+  test("a clogged link holds all datagrams until the clog ends, then delivers them", async () => {
     const { numbers, timesUs, faults } = await sendAll(5, { cloggedUntilUs: 1_000_000 });
     expect(numbers.length).toBe(DATAGRAMS);
     expect(Math.min(...timesUs)).toBeGreaterThan(1_000_000);
     expect(faults.clog).toBe(1000);
   });
 
-  test("reordering lets later ones overtake; a slow node takes longer", async () => {
+  test("reordering lets later datagrams overtake, and a slow node adds delay", async () => {
     const plain = await sendAll(6, {});
     expect(plain.faults.reorder).toBeUndefined();
     const reordered = await sendAll(6, { reorderPercent: 50 });
@@ -115,7 +115,7 @@ describe("the simulated network", () => {
     expect(slow.faults["slow-node"]).toBe(DATAGRAMS);
   });
 
-  test("a seed gives the same deliveries again, another one others", async () => {
+  test("the same seed gives the same deliveries, and another seed does not", async () => {
     const state = { lossPercent: 10, duplicatePercent: 10, reorderPercent: 10 };
     expect(await sendAll(7, state)).toEqual(await sendAll(7, state));
     expect(await sendAll(7, state)).not.toEqual(await sendAll(8, state));

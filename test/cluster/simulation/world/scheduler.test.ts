@@ -7,8 +7,8 @@ function schedulerOf(seed: number): Scheduler {
   return new Scheduler(new Random(seed));
 }
 
-describe("virtual time", () => {
-  test("events run in the order of their times, in whichever they were asked for", async () => {
+describe("the virtual-time scheduler", () => {
+  test("runs events in time order, whatever order they were scheduled in", async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(fc.nat(1000), { maxLength: 3000 }),
@@ -29,7 +29,7 @@ describe("virtual time", () => {
     );
   });
 
-  test("events of one instant come in an order of the seed's own", async () => {
+  test("runs simultaneous events in an order that the seed determines", async () => {
     const orderOf = async (seed: number): Promise<string> => {
       const scheduler = schedulerOf(seed);
       let order = "";
@@ -47,7 +47,7 @@ describe("virtual time", () => {
     expect(orders.size).toBeGreaterThan(8);
   });
 
-  test("promises settle before the next event, however many they are", async () => {
+  test("settles a promise chain of any length before the next event", async () => {
     const scheduler = schedulerOf(1);
     const seen: string[] = [];
     const work = async (): Promise<void> => {
@@ -60,7 +60,7 @@ describe("virtual time", () => {
     expect(seen).toEqual(["settled at 1", "next"]);
   });
 
-  test("what was cancelled does not run, and its handle harms no later event", async () => {
+  test("skips a cancelled event, and its stale handle cannot cancel a later one", async () => {
     const scheduler = schedulerOf(1);
     const seen: string[] = [];
     const first = scheduler.schedule(1, () => seen.push("first"));
@@ -73,7 +73,7 @@ describe("virtual time", () => {
     expect(seen).toEqual(["second"]);
   });
 
-  test("an event may end the run, and the rest stays for the next", async () => {
+  test("honours the stop condition, and keeps the other events for the next run", async () => {
     const scheduler = schedulerOf(1);
     const seen: number[] = [];
     for (const delay of [1, 2, 3]) scheduler.schedule(delay, () => seen.push(delay));
@@ -83,7 +83,7 @@ describe("virtual time", () => {
     expect(seen).toEqual([1, 2, 3]);
   });
 
-  test("nothing can be scheduled in the past", () => {
+  test("rejects an event that is scheduled in the past", () => {
     expect(() => schedulerOf(1).schedule(-1, () => {})).toThrow("I1");
   });
 });

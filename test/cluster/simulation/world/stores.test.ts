@@ -6,7 +6,9 @@ import { Random } from "../../../../workloads/random.ts";
 const NODES = ["hashlog", "lsm", "memory"].map((engine) => ({ id: engine, engine }));
 const COMPACTED = "buggify a store is compacted";
 
-/** Marks of a run in which each store overwrites 100 keys with 600 KB in all. */
+/**
+ * Returns the probe marks of a run in which each store overwrites 100 keys with 600 KB in total.
+ */
 async function marksOf(seed: number): Promise<Record<string, number>> {
   const modules = await loadEngines(NODES);
   const world = new World({
@@ -32,7 +34,7 @@ async function marksOf(seed: number): Promise<Record<string, number>> {
 }
 
 describe("the stores of a simulation", () => {
-  test("do by themselves, within seconds, all that large stores do", async () => {
+  test("flush, merge, compact and snapshot on their own within seconds", async () => {
     const marks = new Set<string>();
     for (let seed = 1; seed <= 4; seed++) {
       const passed = Object.keys(await marksOf(seed));

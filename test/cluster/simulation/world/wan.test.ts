@@ -7,7 +7,7 @@ import {
 } from "../../../../cluster/simulation/world/wan.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-test("named distances are halves of the round trips that were measured", () => {
+test("the one-way delays of a WAN preset are half of the measured round-trip times", () => {
   const atlantic = createPresetWan("atlantic", ["v", "i", "f"]);
   const pairs = [
     ["v", "i", 40.5],
@@ -24,7 +24,7 @@ test("named distances are halves of the round trips that were measured", () => {
     expect(Object.keys(createPresetWan(name, ["a", "b"]).a!)).toEqual(["b"]);
 });
 
-test("drawn distances differ by direction", () => {
+test("randomly drawn WAN delays differ by direction", () => {
   const { a, b } = drawWan(new Random(1), ["a", "b"]);
   expect(b!.a!.oneWayMs).toBeGreaterThan(a!.b!.oneWayMs);
   expect(computeRoundTripMaxMs({})).toBe(0);

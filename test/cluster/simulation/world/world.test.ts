@@ -21,7 +21,7 @@ describe("a simulated world", () => {
     await expect(world.run(100, 100)).rejects.toThrow("setTimeout was called in a simulation");
   });
 
-  test("a rejected promise that nobody waits for is an error of the run", async () => {
+  test("an unhandled promise rejection is an error of the run", async () => {
     const told = process.listenerCount("unhandledRejection");
     const world = worldOf(({ timers }) => ({
       async start() {
@@ -31,16 +31,17 @@ describe("a simulated world", () => {
     await world.run(100, 0);
     expect(
       checkProcessErrors(world).violations.map(({ message }) => message.split("\n")[0]),
-    ).toEqual(NODES.map(() => "somebody at 20 ms: Error: dropped"));
+    ).toEqual(NODES.map(() => "unknown node at 20 ms: Error: dropped"));
     expect(world.errors[0]!.message).toContain("world.test.ts");
     expect(process.listenerCount("unhandledRejection")).toBe(told);
   });
 
-  test("a fault of now begins at once, at every microsecond", async () => {
+  test("a fault injected with no delay starts at once, at any microsecond", async () => {
     const world = worldOf(() => ({ async start() {} }));
     const cut = { kind: "partition", group: ["n1"], atMs: 0, forMs: 1 } as const;
     let begun = 0;
-    // 1,001 µs are 1.001 ms, of which a thousand are less than 1,001.
+    // Guards against rounding: 1,001 µs is 1.001 ms, but 1.001 * 1000 is less than 1,001 in
+    // floating point.
     for (let atUs = 1000; atUs < 1100; atUs++) {
       world.scheduler.schedule(atUs, () => {
         world.injectFaults([cut]);
@@ -52,7 +53,7 @@ describe("a simulated world", () => {
     expect(world.network.link("n1", "n2").partitions).toBe(0);
   });
 
-  test("a process finds on its disk what a kill left, and nothing after a loss", async () => {
+  test("synced files survive a kill and a power loss, but not a disk loss", async () => {
     const found: string[] = [];
     const boot: Boot = ({ files, nodeId, clock }) => ({
       async start() {
@@ -74,7 +75,7 @@ describe("a simulated world", () => {
     expect(found.slice(3)).toEqual(["n1 at 150: 1", "n2 at 160: 1", "n3 at 170: 0"]);
   });
 
-  test("a loss of power or of a disk counts when something is gone", async () => {
+  test("a power loss or disk loss counts as a kill unless data was lost", async () => {
     const writes: Readonly<Record<string, boolean>> = { n1: true, n2: false };
     const boot: Boot = ({ files, nodeId }) => ({
       async start() {
@@ -99,7 +100,7 @@ describe("a simulated world", () => {
     expect(await count("disk-loss", "n3")).toEqual({ kill: 1 });
   });
 
-  test("rare paths are rare again when the faults are over", async () => {
+  test("buggify sites stop firing when the fault phase ends", async () => {
     const fired: number[] = [];
     const boot: Boot = ({ nodeId, probes, timers, clock }) => ({
       async start() {
@@ -117,7 +118,7 @@ describe("a simulated world", () => {
     expect(Math.max(...fired)).toBeLessThanOrEqual(500);
   });
 
-  test("nothing of a dead process happens: no timer, no datagram, no end of a sync", async () => {
+  test("a killed process gets no more timers, datagrams or sync completions", async () => {
     const seen: string[] = [];
     const boot: Boot = ({ files, network, nodeId, timers, clock }, watch) => ({
       async start() {
@@ -141,7 +142,7 @@ describe("a simulated world", () => {
     expect(seen).toEqual(["datagram from n2 of 0"]);
   });
 
-  test("a clock that jumps is wrong on the wall, and runs on otherwise", async () => {
+  test("a clock jump moves the wall clock, but not the monotonic clock", async () => {
     const wall: number[] = [];
     const now: number[] = [];
     const boot: Boot = ({ clock, nodeId, timers }) => ({
@@ -163,7 +164,7 @@ describe("a simulated world", () => {
     expect(world.counts.byKind()).toEqual({ "clock-jump": 1 });
   });
 
-  test("an error that nothing excuses is told, with its node and time", async () => {
+  test("an unexpected error is reported with its node and time", async () => {
     const boot: Boot = ({ nodeId, timers }) => ({
       async start() {
         if (nodeId === "n2") {
@@ -179,12 +180,12 @@ describe("a simulated world", () => {
     expect(world.errors[0]!.message).toContain("a mistake");
   });
 
-  test("a process that its disk has stopped says nothing more, and is started again", async () => {
+  test("a process killed during a write sends nothing more, and is restarted", async () => {
     const heard: number[] = [];
     const starts: number[] = [];
     const boot: Boot = ({ files, network, nodeId, timers, clock }) => ({
       async start() {
-        if (nodeId === "n2") network.onDatagram((_from, [count]) => heard.push(count!));
+        if (nodeId === "n2") network.onDatagram((_from, [marker]) => heard.push(marker!));
         if (nodeId !== "n1") return;
         starts.push(clock.nowMs());
         files.makeDirSync("/d");
@@ -195,7 +196,7 @@ describe("a simulated world", () => {
           try {
             file.writeSync(new Uint8Array(100), 0, 100, 0);
           } catch {
-            // As a product that thinks it can go on.
+            // Acts like code that ignores the error and tries to continue.
           }
           network.send("n2", new Uint8Array([2]));
         });

@@ -20,18 +20,18 @@ function taken(frame: Uint8Array) {
   return { ...parts, found: found.map((each) => [...each]) };
 }
 
-/** Fails where protobuf refuses the frame. */
+/** Returns the datagrams that the protobuf library decodes, and fails if it rejects the frame. */
 function datagramsByProtobuf(frame: Uint8Array): number[][] {
   try {
     const { datagrams: found } = decodeFields(frame) as unknown as { datagrams: Buffer[] };
     return found.map((each) => [...each]);
   } catch (error) {
-    return assert.fail(`protobuf refuses what was taken: ${error}`);
+    return assert.fail(`protobuf rejects a frame that decodeFrame accepted: ${error}`);
   }
 }
 
 describe("a frame", () => {
-  test("comes out as it went in, and is what protobuf makes of it", () => {
+  test("round-trips, and the protobuf library decodes it the same way", () => {
     fc.assert(
       fc.property(datagrams, credit, (given, granted) => {
         const frame = encodeFrame(given, sumOf(given), granted, granted);
@@ -50,13 +50,13 @@ describe("a frame", () => {
     );
   });
 
-  test("has fields that only protobuf reads", () => {
+  test("can carry extra fields, which are left to the protobuf library", () => {
     const frame = encodeFields({ addresses: ADDRESSES, welcome: "w" });
     expect(taken(frame)).toMatchObject({ hasFields: true, found: [] });
     expect(decodeFields(frame)).toMatchObject({ addresses: ADDRESSES, welcome: "w" });
   });
 
-  test("that is cut off or changed is refused, or read as what it says", () => {
+  test("that is truncated or corrupted is rejected, or decoded as protobuf would", () => {
     const frame = encodeFrame([new Uint8Array(40), new Uint8Array(200)], 240, 300);
     for (let end = 1; end < frame.length; end++) {
       const cut = frame.subarray(0, end);

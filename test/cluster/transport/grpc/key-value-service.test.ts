@@ -1,5 +1,5 @@
-// What the service KeyValue adds to the coordinator that it asks: ids, deadlines, and another try
-// when the ring has changed or the node has no room.
+// Tests what the KeyValue service adds on top of the coordinator: request ids, deadlines, and
+// retries when the ring has changed or the node is overloaded.
 
 import { Metadata, type ServerUnaryCall, type StatusObject, status } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
@@ -28,9 +28,12 @@ const refused = (code: ClusterErrorCode, fate: WriteFate): AnswerMessage => {
   return { ...DONE, error: { code, text: "why", fate } };
 };
 
-/** A service whose node gives these answers, one a try, in a time that only pauses let pass. */
+/**
+ * Creates a service whose node returns the given responses, one per attempt. Its clock advances
+ * only when the service waits.
+ */
 function serviceWith(answers: readonly ClientAnswer[]) {
-  const asked: ClientMessage[] = [];
+  const requests: ClientMessage[] = [];
   let nowMs = 1000;
   const service = new KeyValueService({
     keyspaces: [{ name: "data", conflicts: "dvv" }],
@@ -47,7 +50,7 @@ function serviceWith(answers: readonly ClientAnswer[]) {
       random: new Random(1),
     },
   });
-  service.node = { ask: (message, done) => done(answers[asked.push(message) - 1]!) };
+  service.node = { ask: (message, done) => done(answers[requests.push(message) - 1]!) };
   const put = (deadline = Number.POSITIVE_INFINITY) => {
     const bytes = Buffer.from("x");
     const request = {
@@ -63,49 +66,49 @@ function serviceWith(answers: readonly ClientAnswer[]) {
       service.handlers().put(call, (error) => (error ? reject(error) : resolve()));
     });
   };
-  return { asked: asked as PutMessage[], put };
+  return { requests: requests as PutMessage[], put };
 }
 
-test("a write is tried again when the ring has changed, with its id and less time", async () => {
-  const { asked, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), DONE]);
+test("after a ring change, a write is retried with its id and a shorter timeout", async () => {
+  const { requests, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), DONE]);
   await put(1000 + 300);
-  expect(asked).toHaveLength(2);
-  expect(asked[1]!.id).toEqual(asked[0]!.id);
-  expect(asked[0]!.timeoutMs).toBe(300);
-  expect(asked[1]!.timeoutMs).toBeLessThan(300);
-  expect(asked[1]!.aloneMs).toBe(0);
+  expect(requests).toHaveLength(2);
+  expect(requests[1]!.id).toEqual(requests[0]!.id);
+  expect(requests[0]!.timeoutMs).toBe(300);
+  expect(requests[1]!.timeoutMs).toBeLessThan(300);
+  expect(requests[1]!.aloneMs).toBe(0);
 });
 
-test("a write that one try may have done is never said to be not done", async () => {
+test("a write keeps an unknown outcome if any attempt may have applied it", async () => {
   const last = refused("CLUSTER_EPOCH", "not-done");
-  const { asked, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), last, last, last]);
+  const { requests, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), last, last, last]);
   const error = await put().catch((reason: StatusObject) => reason);
-  expect(asked).toHaveLength(4);
+  expect(requests).toHaveLength(4);
   expect(error).toMatchObject({ code: status.ABORTED });
   expect((error as StatusObject).metadata.get("ringbench-fate")).toEqual(["unknown"]);
 });
 
-test("a node without room is asked again, and refuses in the end", async () => {
+test("a write to an overloaded node is retried, and fails after four attempts", async () => {
   const full = refused("CLUSTER_OVERLOADED", "not-done");
   const soon = serviceWith([full, full, DONE]);
   await soon.put();
-  expect(soon.asked).toHaveLength(3);
+  expect(soon.requests).toHaveLength(3);
   const never = serviceWith([full, full, full, full]);
   await expect(never.put()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-  expect(never.asked).toHaveLength(4);
+  expect(never.requests).toHaveLength(4);
 });
 
-test("another error is final", async () => {
-  const { asked, put } = serviceWith([refused("CLUSTER_TIMEOUT", "unknown")]);
+test("other errors are not retried", async () => {
+  const { requests, put } = serviceWith([refused("CLUSTER_TIMEOUT", "unknown")]);
   await expect(put()).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
-  expect(asked).toHaveLength(1);
+  expect(requests).toHaveLength(1);
 });
 
-test("a write says from which number on others are open", async () => {
-  const { asked, put } = serviceWith([DONE, DONE, DONE]);
+test("each write carries the number of the oldest write that is still in flight", async () => {
+  const { requests, put } = serviceWith([DONE, DONE, DONE]);
   await Promise.all([put(), put()]);
   await put();
-  expect(asked.map(({ id, openFrom }) => [id.number, openFrom])).toEqual([
+  expect(requests.map(({ id, openFrom }) => [id.number, openFrom])).toEqual([
     [0, 0],
     [1, 0],
     [2, 2],

@@ -1,4 +1,4 @@
-// One end of a stream, whose other end does what the test says.
+// Tests one end of a stream. The test controls the other end.
 
 import { expect, test } from "vitest";
 import { decodeFrame, encodeFrame, Link } from "../../../../cluster/transport/grpc/link.ts";
@@ -9,13 +9,13 @@ const MIB = 1024 * 1024;
 class OtherEnd {
   nowMs = 1000;
   ended = 0;
-  /** Bytes of datagrams that came here. */
+  /** The total size of the datagrams that the link has sent to this end. */
   sentBytes = 0;
   readonly waited: number[] = [];
   rooms = 0;
   readonly link: Link;
 
-  /** @param reads Whether what is written here leaves the process at once. */
+  /** @param reads Whether this end reads, so that the link's writes complete immediately. */
   constructor(reads: boolean) {
     const stream = {
       write: (frame: Buffer, done: () => void) => {
@@ -35,7 +35,7 @@ class OtherEnd {
   }
 }
 
-test("who grants room for ever and reads nothing is cut off, with little kept for it", () => {
+test("a peer that grants credit but never reads is disconnected at a buffer limit", () => {
   const end = new OtherEnd(false);
   const datagrams = Array.from({ length: 64 }, () => new Uint8Array(MIB));
   let given = 0;
@@ -47,7 +47,7 @@ test("who grants room for ever and reads nothing is cut off, with little kept fo
   expect(end.sentBytes).toBeLessThanOrEqual(64 * MIB + 9 * MIB);
 });
 
-test("a large answer cuts nobody off, and one that no message can carry is not sent", () => {
+test("a large response keeps the link open, and an oversized one is dropped", () => {
   const end = new OtherEnd(false);
   const peer = new Peer();
   peer.link = end.link;
@@ -56,7 +56,7 @@ test("a large answer cuts nobody off, and one that no message can carry is not s
   expect(end).toMatchObject({ ended: 0, sentBytes: 70 * MIB });
 });
 
-test("no grant makes more room than the window", () => {
+test("granted credit is capped at the window size", () => {
   const end = new OtherEnd(true);
   const datagrams = Array.from({ length: 64 }, () => new Uint8Array(MIB));
   expect(end.link.send(datagrams)).toBe(8);
@@ -66,7 +66,7 @@ test("no grant makes more room than the window", () => {
   expect(end.link.send(datagrams)).toBe(8);
 });
 
-test("it is told how long a datagram has waited, where the frame says when it left", () => {
+test("a link reports the queueing delay of datagrams whose frame has a send time", () => {
   const end = new OtherEnd(true);
   const datagram = new Uint8Array(3);
   end.link.receive(encodeFrame([datagram], 3, 0, 50_000));

@@ -1,4 +1,4 @@
-// Real sockets of this machine, within one process.
+// Tests the gRPC network over real loopback sockets, within one process.
 
 import { credentials } from "@grpc/grpc-js";
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -63,7 +63,7 @@ async function open(
   return end;
 }
 
-/** The next `count` datagrams that come, as texts, in order. */
+/** Resolves with the next `count` datagrams that arrive, as text, in order. */
 function hear({ network }: End, count: number): Promise<string[]> {
   const heard: string[] = [];
   return new Promise((resolve) => {
@@ -84,8 +84,8 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-describe("nodes on gRPC streams", () => {
-  test("hear each other in order, both ways, on one stream", async () => {
+describe("nodes connected by gRPC streams", () => {
+  test("receive datagrams in order, in both directions, on one stream", async () => {
     const [a, b] = [await open("a"), await open("b")];
     await b.network.connect(a.address);
     const texts = Array.from({ length: 5000 }, (_, i) => `${i}`);
@@ -99,24 +99,24 @@ describe("nodes on gRPC streams", () => {
   });
 
   test.each([
-    { what: "a few datagrams", perTurn: [3, 3], frames: [3, 3] },
-    { what: "datagrams that keep coming", perTurn: [4, 1, 1, 1, 1], frames: [7, 1] },
-    { what: "datagrams that pause", perTurn: [4, 1, 0, 1], frames: [5, 1] },
-    { what: "many datagrams", perTurn: [100, 28, 1], frames: [128, 1] },
-  ])("put $what into frames of $frames", async ({ perTurn, frames }) => {
+    { what: "a few datagrams", perTick: [3, 3], frames: [3, 3] },
+    { what: "a steady flow of datagrams", perTick: [4, 1, 1, 1, 1], frames: [7, 1] },
+    { what: "datagrams with a pause", perTick: [4, 1, 0, 1], frames: [5, 1] },
+    { what: "many datagrams", perTick: [100, 28, 1], frames: [128, 1] },
+  ])("batch $what into frames of $frames", async ({ perTick, frames }) => {
     const [a, b] = [await open("a"), await open("b")];
     await a.network.connect(b.address);
     const send = vi.spyOn(Link.prototype, "send");
     const due: (() => void)[] = [];
     vi.spyOn(systemTimer, "nextTurn").mockImplementation((callback) => void due.push(callback));
-    for (const count of perTurn) {
+    for (const count of perTick) {
       for (let i = 0; i < count; i++) say(a, "b", "hello");
       for (const callback of due.splice(0)) callback();
     }
     expect(send.mock.calls.map(([datagrams]) => datagrams.length)).toEqual(frames);
   });
 
-  test("move more than the window, and a datagram that is larger than it", async () => {
+  test("transfer more than the window, including a datagram larger than it", async () => {
     const [a, b] = [await open("a"), await open("b")];
     await b.network.connect(a.address);
     const sizes = [9 * 1024 * 1024, ...Array<number>(40).fill(500_000), 1];
@@ -132,7 +132,7 @@ describe("nodes on gRPC streams", () => {
     expect(lengths).toEqual(sizes);
   });
 
-  test("do not believe a client that says where nodes are", async () => {
+  test("ignore node addresses that a client sends", async () => {
     const a = await open("a");
     const heard = hear(a, 1);
     const { network } = await open("c", "c", undefined, true);
@@ -143,7 +143,7 @@ describe("nodes on gRPC streams", () => {
     expect(a.network.getAddress("b")).toBeUndefined();
   });
 
-  test("learn of a third from each other", async () => {
+  test("learn the address of a third node from each other", async () => {
     const [a, b, c] = [await open("a"), await open("b"), await open("c")];
     await b.network.connect(a.address);
     const known = hear(c, 1);
@@ -153,19 +153,19 @@ describe("nodes on gRPC streams", () => {
     expect(await known).toEqual(["b hello"]);
   });
 
-  test("of another cluster, or with the same name, are refused with the reason", async () => {
+  test("are rejected with a reason if the cluster differs or the name is the same", async () => {
     const [a, b, a2] = [await open("a"), await open("b", "other"), await open("a")];
     const code = "CLUSTER_REFUSED";
     await expect(b.network.connect(a.address)).rejects.toMatchObject({ code });
     await expect(a2.network.connect(a.address)).rejects.toMatchObject({ code });
     expect(a.refusals).toEqual([
-      "b is of cluster other, a of c",
-      "a is the name of both: give each node a name of its own",
+      "b belongs to cluster other, but a belongs to cluster c",
+      "both ends are named a: use a unique name for each node",
     ]);
     expect(b.refusals).toEqual([a.refusals[0]]);
   });
 
-  test("find each other again after one was started anew", async () => {
+  test("reconnect after one of them restarts", async () => {
     const [a, b] = [await open("a"), await open("b")];
     await b.network.connect(a.address);
     b.close();
@@ -184,7 +184,7 @@ describe("nodes on gRPC streams", () => {
   });
 
   test.each(["grpc_proxy", "https_proxy", "http_proxy"])(
-    "go past the proxy of %s, unless they are told to use it",
+    "ignore the proxy in %s, unless RINGBENCH_USE_PROXY is set",
     async (variable) => {
       const [a, b, noProxy] = [await open("a"), await open("b"), await open("c")];
       for (const name of ["no_proxy", "no_grpc_proxy"]) vi.stubEnv(name, "");
@@ -196,7 +196,7 @@ describe("nodes on gRPC streams", () => {
     },
   );
 
-  test("say whom they reach, and call who is missing", async () => {
+  test("report whether a peer is connected, and dial it if it is not", async () => {
     const [a, b] = [await open("a"), await open("b")];
     expect(a.network.checkConnection("b")).toBe(false);
     a.network.applyFields([{ id: "b", address: b.address, sinceMs: 1 }]);
@@ -204,7 +204,7 @@ describe("nodes on gRPC streams", () => {
     while (!b.network.checkConnection("a")) await turn();
   });
 
-  test("that nobody answers for are unavailable", async () => {
+  test("fail to connect to a closed port, or to listen on one that is in use", async () => {
     const a = await open("a");
     await expect(a.network.connect(`127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
