@@ -158,11 +158,11 @@ export class Serving {
 /**
  * The background maintenance of a node, which keeps every copy of a key on the right nodes:
  *
- *   replication/hand-back.ts  delivers hinted writes to their replicas
- *   repair/handoff.ts         fetches keys that the node will own, and removes keys it gave up
- *   consensus/sweep.ts        transfers registers to their next voters, and then drops them
- *   repair/reaper.ts          removes tombstones on all nodes
- *   repair/anti-entropy.ts    compares replicas and repairs them (opened by hosting.ts)
+ *   replication/hint-delivery.ts  delivers hinted writes to their replicas
+ *   repair/handoff.ts             fetches keys that the node will own, and removes keys it gave up
+ *   consensus/sweep.ts            transfers registers to their next voters, and then drops them
+ *   repair/reaper.ts              removes tombstones on all nodes
+ *   repair/anti-entropy.ts        compares replicas and repairs them (opened by hosting.ts)
  */
 class Maintenance {
   readonly #node: NodeContext;

@@ -73,8 +73,8 @@ export interface FaultScope {
   /** How the fault is injected, if that differs between engines. */
   readonly how?: string;
   /**
-   * Whether a separate process writes the store (outside.ts), so that the engine process only
-   * checks the result.
+   * Whether a separate process writes the store (external-writer.ts), so that the engine process
+   * only checks the result.
    */
   readonly hasExternalWriter?: boolean;
 }

@@ -367,7 +367,7 @@ function getStoreFactors({ store }: RunSettings): Factors {
 /**
  * Returns a run's effective values for the settings of a group, under the run's field names.
  *
- * @param asked the group as specified, including settings that the target ignores and boolean
+ * @param requested the group as specified, including settings that the target ignores and boolean
  *        settings that are off
  */
 function getEffectiveFactors(run: object, requested: object): Factors {

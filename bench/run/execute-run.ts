@@ -332,7 +332,7 @@ class Execution {
 
   /**
    * Returns whether this run can reuse the store of the previous run.
-   * @param held identifies the records that the previous run left in the store
+   * @param heldRecords identifies the records that the previous run left in the store
    */
   canFollow(heldRecords: string | undefined): boolean {
     const { finds = "filled" } = this.#run;

@@ -189,7 +189,7 @@ export class PartLocator {
     return this.hasOwn(setting) || this.#source.has([setting]);
   }
 
-  /** Like `Source.findPosition`, but `path` is relative to the part, and may be inherited. */
+  /** Like `YamlSource.findPosition`, but `path` is relative to the part, and may be inherited. */
   findPosition(path: Path, key?: string): Position {
     const [setting = key] = path;
     const isOwn = setting === undefined || this.#source.has([...this.#root, setting]);

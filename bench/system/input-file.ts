@@ -19,7 +19,8 @@ const REASONS: Readonly<Record<string, string>> = {
  * Reads a user-supplied text file and normalises its line endings to line feeds. Throws UsageError
  * if the file cannot be read, or is neither UTF-8 nor UTF-16.
  *
- * @param otherwise the encoding to assume instead of throwing, if the file format defines one
+ * @param fallbackEncoding the encoding to assume instead of throwing, if the file format defines
+ *        one
  */
 export function readInput(file: string, fallbackEncoding?: "latin1"): string {
   return readAndDecode(file, (bytes) => decodeText(bytes, fallbackEncoding));

@@ -4,7 +4,7 @@
 //
 // Steps of a vote:
 //  1. The requesting node must have the same plan (voter configuration, see electorate.ts), and
-//     this disk must be eligible to vote (standing.ts).
+//     this disk must be eligible to vote (voter-eligibility.ts).
 //  2. The key's record is read. If it may have been lost, recovery.ts restores it first.
 //  3. A promise or a state is written, unless a higher ballot was promised.
 //  4. The response is sent once the record that it reports is durable.
@@ -50,7 +50,7 @@ interface PendingVote<Request = VoteRequest> {
   readonly from: NodeId;
   readonly request: Request;
   readonly electorate: Electorate;
-  /** The key as a string (`keyText`), for use in maps. */
+  /** The key as a string (`toMapKey`), for use in maps. */
   readonly text: string;
 }
 
@@ -301,7 +301,7 @@ export class RecordTable {
   readonly #engine: Engine;
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #probes: NodeProbes;
-  /** Writes in progress, keyed by `keyText`. */
+  /** Writes in progress, keyed by `toMapKey`. */
   readonly #pendingWrites = new Map<string, PendingWrite>();
   #isBroken = false;
 
@@ -317,7 +317,7 @@ export class RecordTable {
     return !this.#isBroken;
   }
 
-  /** Returns the key's record, or undefined. `keyString` is `keyText(key)`. Throws EngineError. */
+  /** Returns the key's record, or undefined. `keyString` is `toMapKey(key)`. Throws EngineError. */
   read(keyString: string, key: Uint8Array): MaybePromise<VoteRecord | undefined> {
     const pendingWrite = this.#pendingWrites.get(keyString);
     if (pendingWrite !== undefined) return pendingWrite.record;

@@ -6,7 +6,7 @@
 // Sets of members are bit masks over `members`. All members of a quorum must agree on two hashes
 // below 2^52:
 //  - `plan`: a hash of the epoch, and of which nodes vote in which group.
-//  - `roll`: a hash of the plan, and of the disk id of each member (standing.ts).
+//  - `roll`: a hash of the plan, and of the disk id of each member (voter-eligibility.ts).
 //
 // Different plans or rolls collide with a probability of 2^-52. The epoch is hashed too, because a
 // later plan may have the same voters again, and their old responses must not be counted together

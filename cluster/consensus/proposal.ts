@@ -12,7 +12,7 @@
 // Steps for a get:
 //  1. Peek: the voters report their records without changing them. If a quorum has accepted the
 //     same ballot, and promised no higher ballot, the state of that ballot is the result
-//     (standing.ts has the proof).
+//     (voter-eligibility.ts has the proof).
 //  2. Write back: if the accepted ballots differ, and no promise is higher than the newest of them,
 //     that ballot and its state are sent to all voters again. This completes the write without
 //     disturbing its proposer.
@@ -331,7 +331,7 @@ interface Queue {
 
 export class RequestQueues {
   readonly #deps: ProposalDeps;
-  /** The queues, keyed by `keyText`. */
+  /** The queues, keyed by `toMapKey`. */
   readonly #queues = new Map<string, Queue>();
 
   constructor(deps: ProposalDeps) {
@@ -421,7 +421,7 @@ interface PreparedBallot {
 }
 
 export class PreparedBallots {
-  /** The ballots, keyed by `keyText`. The oldest entry is evicted first. */
+  /** The ballots, keyed by `toMapKey`. The oldest entry is evicted first. */
   readonly #prepared = new Map<string, PreparedBallot>();
 
   store(keyString: string, ballot: Ballot, plan: number): void {

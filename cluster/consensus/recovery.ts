@@ -30,7 +30,7 @@ interface RecoveriesParts {
 
 export class Recoveries {
   readonly #parts: RecoveriesParts;
-  /** The recoveries in progress, indexed by the string form of their key (`keyText`). */
+  /** The recoveries in progress, indexed by the string form of their key (`toMapKey`). */
   readonly #inProgress = new Map<string, Recovery>();
 
   constructor(parts: RecoveriesParts) {

@@ -4,7 +4,7 @@
 //  1. Pull each partition that this node holds from every other replica that is up, several
 //     partitions at a time. The first pull copies everything; later pulls copy whatever the first
 //     source was missing.
-//  2. A partition is done when it has been pulled from enough other replicas (`isEnough`). The
+//  2. A partition is done when it has been pulled from enough other replicas (`#isDone`). The
 //     remaining partitions are retried after a pause.
 //  3. If other replicas are missing data too, the only copy of a write may be in a corrupt store of
 //     this node. In that case the readable records of its corrupt stores are recovered

@@ -1,6 +1,7 @@
 // Hinted handoff: records the keys whose writes an unreachable replica has missed, until that
 // replica has received them. A hint contains only the key. The versions are in this node's own
-// store for the keyspace, so the newest versions are the ones that get delivered (hand-back.ts).
+// store for the keyspace, so the newest versions are the ones that get delivered
+// (hint-delivery.ts).
 //
 // Each hint is an entry in a separate engine (hint-entry.ts), and is also held in memory, ordered
 // by age.

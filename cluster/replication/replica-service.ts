@@ -6,7 +6,7 @@
 //      the wrong replicas.
 //  I2. Malformed requests are rejected with a status, and never touch the store.
 //  I3. If a request to create a version is rejected, no duplicate of the request creates the
-//      version either (recent-copies.ts explains for how long). Merges need no such check: their
+//      version either (duplicate-filter.ts explains for how long). Merges need no such check: their
 //      versions already exist, so the write is never reported as `not-done`, and merging is
 //      idempotent. A duplicate merge may store a hint again, which delivers nothing new to the
 //      primary.

@@ -115,7 +115,7 @@ export class SlotTable<T> {
 
 /** The interval at which open requests check the clock, and so the precision of deadlines. */
 const TICK_MS = 20;
-/** Large, so that two incarnations rarely have similar sequence numbers (recent-copies.ts). */
+/** Large, so that two incarnations rarely have similar sequence numbers (duplicate-filter.ts). */
 const FIRST_SEQUENCE_BOUND = 2 ** 36;
 
 export type ReplicaResponse =

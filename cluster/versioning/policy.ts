@@ -105,7 +105,9 @@ export interface ConflictPolicy {
    */
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult;
   merge(a: DvvSet, b: DvvSet): DvvSet;
-  /** Whether a merge would yield the incoming set, determined from the encoded bytes (past.ts). */
+  /**
+   * Whether a merge would yield the incoming set, determined from the encoded bytes (dominance.ts).
+   */
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean;
   read(set: DvvSet): SiblingsAndContext;
   /** Returns `before` if `b` has seen everything that `a` has, and more. */

@@ -108,7 +108,7 @@ function countAwaitedReplicas(cluster: ClusterSettings, quorum: "r" | "w"): numb
 /**
  * Returns the number of replicas that a consistency level waits for.
  *
- * @param each the number of replicas in each data centre
+ * @param replicasPerCentre the number of replicas in each data centre
  */
 function countReplicasForLevel(
   level: string,

@@ -40,7 +40,7 @@ const TOO_FEW_RUNS = `a verdict needs ${RANKING_RUNS_MIN} runs of each entry`;
  * results.
  *
  * @param labels a label for each result, in the same order.
- * @param part the prefix of the section's element ID.
+ * @param idPrefix the prefix of the section's element ID.
  */
 export function renderChangesSection(
   sets: readonly ComparisonSet[],
@@ -138,7 +138,7 @@ export function renderCompareSection(chart: ChartSpec | undefined): Markup | und
  * a single run. Returns undefined if there are fewer than two entries.
  *
  * @param includeSingleRuns whether single runs can be selected in addition to stores.
- * @param part the prefix of the chart's element ID.
+ * @param idPrefix the prefix of the chart's element ID.
  * @param hasStoredChoice whether a stored choice already ranks a set, which is then not ranked
  *        again here.
  */

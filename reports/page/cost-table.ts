@@ -45,7 +45,7 @@ const SHOWN_METRICS = METRICS.filter(
 /**
  * Renders one row per benchmark and store that has costs; undefined if there are none.
  *
- * @param part the prefix of the table's element ID.
+ * @param idPrefix the prefix of the table's element ID.
  */
 export function renderCostTable(
   sets: readonly ComparisonSet[],

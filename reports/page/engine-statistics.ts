@@ -54,7 +54,7 @@ function createFieldReader(name: string): (stats: Row["stats"]) => number | unde
  * Renders the statistics that the engines reported at the end of a run, with one row per benchmark
  * and store. Returns undefined if no engine reported any.
  *
- * @param part the prefix of the table's element ID.
+ * @param idPrefix the prefix of the table's element ID.
  */
 export function renderEngineStatistics(
   sets: readonly ComparisonSet[],

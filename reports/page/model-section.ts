@@ -32,7 +32,7 @@ const SHOWN_METRICS = MODEL_COLUMNS.map(({ metric }) => metric);
 /**
  * Renders one row per benchmark and store that has a model; undefined if there are none.
  *
- * @param part the prefix of the table's element ID.
+ * @param idPrefix the prefix of the table's element ID.
  */
 export function renderModelTable(
   sets: readonly ComparisonSet[],

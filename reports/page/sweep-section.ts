@@ -28,7 +28,7 @@ interface SweepSection {
   readonly charts: readonly LineChart[];
 }
 
-/** @param offered the metrics that the reader can select, provided that the rows have them. */
+/** @param selectable the metrics that the reader can select, provided that the rows have them. */
 export function renderSweepSection(
   subjects: readonly Subject[],
   selectable: readonly Metric[] = METRICS,

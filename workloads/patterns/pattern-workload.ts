@@ -118,7 +118,9 @@ const EMPTY_VALUE = new Uint8Array(0);
  */
 let cached: { readonly cacheKey: string; readonly values: readonly Uint8Array[] } | undefined;
 
-/** The properties common to all patterns. Sizes are given as distributions (size-law.ts). */
+/**
+ * The properties common to all patterns. Sizes are given as distributions (size-distribution.ts).
+ */
 const COMMON_PROPERTIES = {
   /** Size of values; the default is the `valueBytes` of the workload. */
   valuesize: textProperty(),

@@ -50,7 +50,7 @@ export class SavedCommand {
    * Returns undefined if the file does not contain a saved command. Throws UsageError for invalid
    * settings.
    *
-   * @param by the command that received the file; its own flags override those in the file
+   * @param invoker the command that received the file; its own flags override those in the file
    */
   static read(file: string, invoker?: Command): SavedCommand | undefined {
     if (!fs.statSync(file, { throwIfNoEntry: false })?.isFile()) return undefined;

@@ -124,7 +124,7 @@ export class Servers {
    * Opens a connection to one of the replicas, or to the primary if no replica responds. Rejects
    * with StoreError.
    *
-   * @param turn the index of the connection, used to spread connections over the replicas
+   * @param index the index of the connection, used to spread connections over the replicas
    */
   async openReplica(index: number): Promise<OpenConnection> {
     const { replicas } = this;
