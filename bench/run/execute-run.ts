@@ -11,10 +11,9 @@
 
 import assert from "node:assert";
 import type { HistoryEvent } from "../../cluster/checking/history.ts";
-import type { Engine, EngineStats } from "../../engines/engine.ts";
-import { engineNames } from "../../engines/registry.ts";
+import type { Engine } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
-import { formatExternalLevels, formatRowFault } from "../../reports/analysis/groups.ts";
+import { formatExternalLevels } from "../../reports/analysis/groups.ts";
 import type { Row, Staleness } from "../../reports/model/result.ts";
 import { TraceWorkload } from "../../workloads/patterns/trace.ts";
 import { Random } from "../../workloads/random.ts";
@@ -25,12 +24,9 @@ import { loadInBatches } from "../measure/load.ts";
 import { type RunOptions, runPhase } from "../measure/phase.ts";
 import { type RunProgress, SILENT_PROGRESS } from "../measure/progress.ts";
 import {
-  computeAvailability,
   countRowOperations,
-  makeRow,
   type Settle,
   type Settling,
-  stampMeasuredAt,
   WRITE_OPERATION_NAMES,
 } from "../measure/result.ts";
 import {
@@ -40,7 +36,6 @@ import {
 } from "../measure/shared-workload.ts";
 import type { InsertRetry, MeasuredStore } from "../measure/store.ts";
 import type { Timer } from "../measure/timer.ts";
-import { predictTree } from "../measure/tree-model.ts";
 import { type LiveState, Watch } from "../measure/watch.ts";
 import { throttleToCompactions } from "../measure/without-debt.ts";
 import type {
@@ -50,11 +45,11 @@ import type {
   RecordChanges,
   RunWorkload,
 } from "../plan/planned-run.ts";
-import { isVirtual, type TargetKind } from "../spec/targets.ts";
+import type { TargetKind } from "../spec/targets.ts";
 import { EVENTS_MAX, HistoryLog } from "../staleness/history-log.ts";
 import { DataDir } from "../system/data-dir.ts";
 import type { OnOutput } from "../system/usage.ts";
-import { toRowFaults, withCommandFaults } from "../targets/command-faults.ts";
+import { withCommandFaults } from "../targets/command-faults.ts";
 import {
   type CheckedStore,
   createEngineTarget,
@@ -66,7 +61,8 @@ import { evictFromPageCache } from "./cold.ts";
 import { runFinalReads } from "./final-reads.ts";
 import { markRunStarted, markStoreClosed, markStoreLoaded, markStoreOpen } from "./kept-stores.ts";
 import { addNetworkModel } from "./network-model.ts";
-import { hasOneClient, listFoundKeyNotes, measureShape, writesAllRecords } from "./shapes.ts";
+import { buildRunRow, type RowContext, type RunMetadata } from "./run-row.ts";
+import { measureShape, writesAllRecords } from "./shapes.ts";
 
 /** Observes a run and can interrupt it. */
 export interface RunObserver {
@@ -273,14 +269,6 @@ export async function* executeOnSameDataSet(
   }
 }
 
-/** Information for a run's row in addition to the measured values. */
-interface RunMetadata {
-  readonly statsBefore: EngineStats;
-  readonly settling?: Settling | undefined;
-  readonly leftBytes?: number | undefined;
-  readonly staleness: Staleness | undefined;
-}
-
 /**
  * Removes the target, engine settings and availability from a row, for results in which all rows
  * share the same plan.
@@ -417,7 +405,7 @@ class Execution {
     const settled = { settling, leftBytes: before?.leftBytes };
     if (this.#storeState.isSample) this.#reportActivity(settled);
     const metadata = { statsBefore, staleness, ...(this.#storeState.isSample ? {} : settled) };
-    const row = this.#buildRow(store, outcome, metadata, unread);
+    const row = buildRunRow(this.#createRowContext(), store, outcome, metadata, unread);
     progress.end(row);
     return row;
   }
@@ -553,87 +541,16 @@ class Execution {
     };
   }
 
-  #buildRow(
-    store: MeasuredStore,
-    outcome: MeasuredOutcome,
-    { staleness, ...metadata }: RunMetadata,
-    unread: number,
-  ): Row {
-    const { repeat, workload, clients, target, faults, engineSettings } = this.#run;
-    const { cacheBytes, memoryBytes } = this.#run;
-    // A trace defines its own value sizes.
-    const isTrace = workload.trace !== undefined;
-    const valueBytes = isTrace ? this.#workload.recordBytesMax : workload.valueBytes;
-    const { module, durability = this.#run.durability } = this.#target;
-    const notes = [...(module.notes ?? []), ...(this.#run.notes ?? []), ...this.#notes];
-    if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(this.#workload, outcome));
-    if (this.#workload instanceof TraceWorkload) notes.push(...this.#workload.notes);
-    if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
-    if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
-      const reason =
-        "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
-      notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
-    }
-    const reportedFaults = toRowFaults(faults);
-    const durationMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
-    for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
-      notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
-    }
-    const row = makeRow(
-      {
-        module,
-        engine: store,
-        ...metadata,
-        benchmark: this.#benchmark,
-        run: repeat,
-        durability,
-        records: workload.records,
-        concurrency: hasOneClient(this.#workload) ? 1 : clients,
-        valueBytes,
-        cacheBytes,
-        notes,
-        hasFaults: faults.length > 0,
-        isKept: this.#storeState.isSample,
-      },
-      outcome,
-    );
-    const full = {
-      ...row,
-      target,
-      engineSettings,
-      ...(!isVirtual(this.#run) && stampMeasuredAt()),
-      ...(isExternal(this.#run) && { external: true }),
-      ...(this.#isCold && { cold: true }),
-      ...(memoryBytes !== undefined && { memoryBytes }),
-      ...(this.#run.waitForCompactions === true && { waitForCompactions: true }),
-      ...this.#conditions,
-      ...this.#dataBytes,
-      ...(faults.length === 0 ? {} : { faults: reportedFaults }),
-      ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
-      ...(staleness === undefined ? {} : { staleness }),
-    } as Row;
-    const isModelled = this.#run.waitForCompactions === true && this.#run.engine === "lsm";
-    return isModelled ? { ...full, model: predictTree(full, this.#isUniform) } : full;
-  }
-
-  /** Whether all keys are written equally often. */
-  get #isUniform(): boolean {
-    const { dbBench, core, properties } = this.#run.workload;
-    const { requestdistribution, skew } = { ...properties, ...core?.core.inForce };
-    return dbBench !== undefined || requestdistribution === "uniform" || Number(skew) === 0;
-  }
-
-  get #conditions(): Pick<Row, "conditions"> {
-    const { conditions, workload } = this.#run;
-    const all = { ...workload.conditions, ...conditions };
-    return Object.keys(all).length === 0 ? {} : { conditions: all };
-  }
-
-  /** The size of the loaded data, if the runs have neither added nor removed records. */
-  get #dataBytes(): Pick<Row, "dataBytes"> {
-    const { loadedBytes, activity } = this.#storeState;
-    const isSame = activity.inserted + activity.deleted === 0;
-    return !loadedBytes || !isSame ? {} : { dataBytes: loadedBytes };
+  #createRowContext(): RowContext {
+    return {
+      run: this.#run,
+      target: this.#target,
+      workload: this.#workload,
+      benchmark: this.#benchmark,
+      storeNotes: this.#notes,
+      isCold: this.#isCold,
+      storeState: this.#storeState,
+    };
   }
 
   #computeStaleness({ oracle, promise, keepsWrites }: CheckedStore): Staleness {
@@ -645,14 +562,6 @@ class Execution {
     const linearizable = promise.check(this.#history);
     return { ...measured, promise: promise.name, ...kept, linearizable };
   }
-}
-
-/**
- * Returns whether the run uses a user-supplied engine. A database or an existing cluster never
- * does, whatever the run's default engine is.
- */
-function isExternal({ target, engine }: PlannedRun): boolean {
-  return target !== "store" && target !== "remote" && !engineNames().includes(engine);
 }
 
 /** Each pause lasts 0.8 to 1.2 times the mean, as in YCSB. */

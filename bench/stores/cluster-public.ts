@@ -135,7 +135,6 @@ export type { Version } from "../../cluster/versioning/dvv-set.ts";
 export {
   join,
   last,
-  mergeClocks,
   reconcile,
   type VectorClock,
 } from "../../cluster/versioning/dvv-set.ts";
@@ -143,5 +142,6 @@ export { VersioningError, type VersioningErrorCode } from "../../cluster/version
 export type { ConflictPolicy, PolicyName, PolicyOptions } from "../../cluster/versioning/policy.ts";
 export { createPolicy } from "../../cluster/versioning/policy.ts";
 export { type Repair, type Reply, repairs } from "../../cluster/versioning/repair-plan.ts";
+export { mergeClocks } from "../../cluster/versioning/vector-clock.ts";
 export type { AnsweredBy, ManyEntry, ReadMode } from "../../cluster/wire/message.ts";
 export { type ConnectClusterOptions, connectCluster } from "./connect-cluster.ts";

@@ -13,7 +13,6 @@ import type { KeyspaceSettings } from "../../cluster/keyspace.ts";
 import type { AutoscaleSettings, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
 import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
-import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
 import type { EngineOptions } from "../../engines/engine.ts";
 import { wallClockMs } from "../../engines/storage/machine.ts";
 import { saveFile } from "../../engines/storage/save-file.ts";
@@ -21,7 +20,6 @@ import { toAbsoluteSpecifier } from "../../engines/user-module.ts";
 import type { StartedNode } from "../../reports/model/cluster.ts";
 import { findFreePorts, findPortsInUse, HOST, requirePortRange } from "../faults/free-ports.ts";
 import { TcpProxy, type TcpProxyOptions } from "../faults/tcp-proxy.ts";
-import type { Timer } from "../measure/timer.ts";
 import { createChildEnvironment } from "../system/child-environment.ts";
 import type { MemoryGroups } from "../system/memory-group.ts";
 import { killOnExit } from "../system/reaper.ts";
@@ -512,13 +510,13 @@ export async function addNodes(
   parent: NodeStartOptions,
 ): Promise<readonly RingNode[]> {
   const nodes = readNodeList(dir);
-  const lastRequest = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
+  const lastNumber = Math.max(...nodes.map(({ id }) => Number(id.slice(1))));
   const highest = Math.max(
     ...nodes.map(({ address, behind }) => behind?.port ?? parsePort(address)),
   );
   const ports = await findFreePorts(highest + 1, count);
   const added = ports.map((port, i) => ({
-    id: `n${lastRequest + 1 + i}`,
+    id: `n${lastNumber + 1 + i}`,
     address: `${HOST}:${port}`,
     dc,
   }));
@@ -558,59 +556,6 @@ export async function removeNode(dir: string, id: string): Promise<void> {
     readNodeList(dir).filter((node) => node.id !== id),
   );
   fs.rmSync(path.join(dir, id), { recursive: true, force: true });
-}
-
-const READY_POLL_INTERVAL_MS = 50;
-/**
- * Limits the wait, since nodes may need a long time to rebuild lost data, and can serve requests
- * meanwhile.
- */
-const READY_POLLS_MAX = 200;
-
-type NodeReadiness = Pick<StatusResponse, "lacking" | "unreached">;
-
-/**
- * The status assumed for a node that responds, but withholds details from clients without a token.
- */
-const UNDISCLOSED_STATUS: NodeReadiness = { lacking: [], unreached: [] };
-
-/**
- * Waits until nodes that were started together can reach each other, and each has confirmed that it
- * is not missing data. Until then a node does not serve requests for its replicas, so the loss of
- * another node could cause errors.
- *
- * @param hasEnded whether a node has exited, and so need not be waited for.
- * @returns one message per missing connection; empty if all nodes can reach each other.
- */
-export async function waitForClusterReady(
-  timer: Timer,
-  nodes: readonly { readonly id: string; readonly address: string }[],
-  hasEnded: (id: string) => boolean,
-  signal?: AbortSignal,
-): Promise<string[]> {
-  const admins = nodes.map(({ address }) => new AdminClient(address, wallClockMs));
-  let problems: string[] = [];
-  for (let left = READY_POLLS_MAX; left > 0 && signal?.aborted !== true; left--) {
-    const states = await Promise.all(admins.map(fetchReadiness));
-    problems = nodes.flatMap(({ id }, i) => {
-      const state = states[i];
-      if (state === undefined) return hasEnded(id) ? [] : [`${id} is not responding`];
-      const missed = state.unreached.filter((other) => !hasEnded(other));
-      return missed.map((other) => `${id} cannot reach ${other}`);
-    });
-    const hasAllData = states.every((state) => state === undefined || state.lacking.length === 0);
-    if (problems.length === 0 && hasAllData) break;
-    await new Promise<void>((resolve) => void timer.after(READY_POLL_INTERVAL_MS * 1e6, resolve));
-  }
-  for (const admin of admins) admin.close();
-  return problems;
-}
-
-/** Returns undefined if the node does not respond. */
-function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> {
-  return admin.status().catch(({ code }: ClusterError) => {
-    return code === "CLUSTER_REFUSED" ? UNDISCLOSED_STATUS : undefined;
-  });
 }
 
 /**

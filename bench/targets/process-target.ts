@@ -15,6 +15,7 @@ import type { RunFault } from "../plan/planned-run.ts";
 import { StalenessOracle } from "../staleness/oracle.ts";
 import { ClusterStoreClient } from "../stores/cluster-client.ts";
 import { type ClientConnections, connectClients } from "../stores/cluster-clients.ts";
+import { waitForClusterReady } from "../stores/cluster-ready.ts";
 import {
   createMeasuredKeyspace,
   keepsSiblings,
@@ -31,7 +32,6 @@ import {
   readNodeList,
   startNodeProcess,
   stopAll,
-  waitForClusterReady,
   wipeNodeData,
 } from "../stores/process-cluster.ts";
 import { createRemoteClusterModule } from "../stores/remote-cluster.ts";

@@ -51,50 +51,11 @@ export function compareActors(a: Actor, b: Actor): number {
 }
 
 /**
- * Compares two clocks. They are concurrent if each has seen more events of some actor than the
- * other.
- */
-export function compareClocks(a: VectorClock, b: VectorClock): Order {
-  let isAhead = false;
-  let isBehind = false;
-  let i = 0;
-  let k = 0;
-  while (i < a.length || k < b.length) {
-    const x = a[i];
-    const y = b[k];
-    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    const known = actorOrder <= 0 ? x!.counter : 0;
-    const other = actorOrder >= 0 ? y!.counter : 0;
-    if (known > other) isAhead = true;
-    if (known < other) isBehind = true;
-    if (actorOrder <= 0) i++;
-    if (actorOrder >= 0) k++;
-  }
-  return toOrder(isAhead, isBehind);
-}
-
-/**
  * Converts "the first has seen more" and "the first has seen less" to an order; both may be true.
  */
-function toOrder(isAhead: boolean, isBehind: boolean): Order {
+export function toOrder(isAhead: boolean, isBehind: boolean): Order {
   if (isAhead) return isBehind ? "concurrent" : "after";
   return isBehind ? "before" : "equal";
-}
-
-/** Returns the clock that covers every event of either clock. */
-export function mergeClocks(a: VectorClock, b: VectorClock): ClockEntry[] {
-  const merged: ClockEntry[] = [];
-  let i = 0;
-  let k = 0;
-  while (i < a.length || k < b.length) {
-    const x = a[i];
-    const y = b[k];
-    const actorOrder = x === undefined ? 1 : y === undefined ? -1 : compareActors(x, y);
-    merged.push(actorOrder < 0 ? x! : actorOrder > 0 ? y! : x!.counter >= y!.counter ? x! : y!);
-    if (actorOrder <= 0) i++;
-    if (actorOrder >= 0) k++;
-  }
-  return merged;
 }
 
 /** Returns the clock's counter for the actor, or 0 if it has none. */

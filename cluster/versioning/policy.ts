@@ -20,7 +20,6 @@ import { isEncodedSetDominated } from "./dominance.ts";
 import {
   type Actor,
   compareActors,
-  compareClocks,
   compareSets,
   countLiveVersions,
   type Dot,
@@ -45,6 +44,7 @@ import {
   VersionState,
 } from "./dvv-set.ts";
 import { compareTimes, HybridClock } from "./hybrid-clock.ts";
+import { compareClocks } from "./vector-clock.ts";
 
 export type PolicyName = "dvv" | "vector-clock" | "lww";
 

@@ -36,6 +36,7 @@ import type { MaybePromise } from "../engine.ts";
 import { createReadOnlyError, type EngineError, ioError } from "../errors.ts";
 import type { File } from "./filesystem.ts";
 import type { LogBufferOptions, LogWriterOptions, OtherWriters } from "./log-options.ts";
+import { setPreallocation } from "./preallocation.ts";
 import {
   createRecordBuffer,
   encodePacked,
@@ -142,7 +143,7 @@ export class LogWriter {
     if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
     const { scratch, durability } = this.#options;
-    this.#expectAppends(false);
+    setPreallocation(this.#file, durability, false);
     const isSynced = scratch !== true || durability === "group" || durability === "sync";
     if (isSynced) this.#syncNow();
     else this.#markUnsynced();
@@ -159,20 +160,8 @@ export class LogWriter {
     this.#file = file;
     this.#groupStart = offset;
     this.#markOffset = 0;
-    this.#expectAppends(true);
+    setPreallocation(file, this.#options.durability, true);
     this.#options.onCommit();
-  }
-
-  #expectAppends(areExpected: boolean): void {
-    const file = this.#file;
-    const { durability } = this.#options;
-    // At `memory`, writes to the file are too rare to benefit from preallocation.
-    if (durability === "memory" || file === undefined) return;
-    try {
-      file.expectAppends?.(areExpected, durability !== "os");
-    } catch (cause) {
-      throw ioError(cause, `cannot truncate the preallocated space of ${file.path}`, file.path);
-    }
   }
 
   /**
@@ -258,7 +247,7 @@ export class LogWriter {
   async end(): Promise<void> {
     if (this.#failure !== undefined) throw createReadOnlyError(this.#failure);
     this.#closeGroup();
-    this.#expectAppends(false);
+    setPreallocation(this.#file, this.#options.durability, false);
     await this.flush();
   }
 

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, test } from "vitest";
 import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
-import { waitForClusterReady } from "../../../bench/stores/process-cluster.ts";
+import { waitForClusterReady } from "../../../bench/stores/cluster-ready.ts";
 import { Access } from "../../../cluster/transport/grpc/access.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 

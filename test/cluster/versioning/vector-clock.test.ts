@@ -4,12 +4,11 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
   compareActors,
-  compareClocks,
   getActorCounter,
-  mergeClocks,
   type VectorClock,
 } from "../../../cluster/versioning/dvv-set.ts";
 import { type Repair, repairs } from "../../../cluster/versioning/repair-plan.ts";
+import { compareClocks, mergeClocks } from "../../../cluster/versioning/vector-clock.ts";
 import { clock } from "./notation.ts";
 
 describe("vector clocks", () => {

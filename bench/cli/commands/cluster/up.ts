@@ -14,6 +14,7 @@ import { Random } from "../../../../workloads/random.ts";
 import { lockPorts } from "../../../faults/free-ports.ts";
 import { parseBytes, parseCount, parseDataCentres, parseTimeIn } from "../../../spec/numbers.ts";
 import { isEmpty } from "../../../stores/cluster-folder.ts";
+import { waitForClusterReady } from "../../../stores/cluster-ready.ts";
 import { checkNodeEngine } from "../../../stores/in-process-cluster.ts";
 import {
   checkPorts,
@@ -31,7 +32,6 @@ import {
   setStopped,
   startNodeProcess,
   stopAll,
-  waitForClusterReady,
 } from "../../../stores/process-cluster.ts";
 import { Exit, parseChoice, UsageError } from "../../../system/usage.ts";
 import type { CliContext } from "../../context.ts";

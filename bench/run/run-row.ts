@@ -1,0 +1,137 @@
+import type { EngineStats } from "../../engines/engine.ts";
+import { engineNames } from "../../engines/registry.ts";
+import { formatRowFault } from "../../reports/analysis/groups.ts";
+import type { Row, Staleness } from "../../reports/model/result.ts";
+import { TraceWorkload } from "../../workloads/patterns/trace.ts";
+import type { Workload } from "../../workloads/workload.ts";
+import { computeAvailability, makeRow, type Settling, stampMeasuredAt } from "../measure/result.ts";
+import type { MeasuredOutcome } from "../measure/shared-workload.ts";
+import type { MeasuredStore } from "../measure/store.ts";
+import { predictTree } from "../measure/tree-model.ts";
+import type { PlannedRun, RecordChanges } from "../plan/planned-run.ts";
+import { isVirtual } from "../spec/targets.ts";
+import { toRowFaults } from "../targets/command-faults.ts";
+import type { RunTarget } from "../targets/run-target.ts";
+import { hasOneClient, listFoundKeyNotes } from "./shapes.ts";
+
+/** The run that a row describes, and the store that it ran on. */
+export interface RowContext {
+  readonly run: PlannedRun;
+  readonly target: RunTarget;
+  readonly workload: Workload;
+  readonly benchmark: string;
+  /** Notes on what happened to the store before the run. */
+  readonly storeNotes: readonly string[];
+  /** Whether the store's files were evicted from the page cache before the run. */
+  readonly isCold: boolean;
+  /** See `StoreState` in execute-run.ts. */
+  readonly storeState: {
+    readonly activity: RecordChanges;
+    readonly isSample: boolean;
+    readonly loadedBytes?: number;
+  };
+}
+
+/** Information for a run's row in addition to the measured values. */
+export interface RunMetadata {
+  readonly statsBefore: EngineStats;
+  readonly settling?: Settling | undefined;
+  readonly leftBytes?: number | undefined;
+  readonly staleness: Staleness | undefined;
+}
+
+/**
+ * Builds the row of a finished run.
+ * @param unread the number of keys that could not be read after the run
+ */
+export function buildRunRow(
+  context: RowContext,
+  store: MeasuredStore,
+  outcome: MeasuredOutcome,
+  { staleness, ...metadata }: RunMetadata,
+  unread: number,
+): Row {
+  const { run, storeState } = context;
+  const { repeat, workload, clients, target, faults, engineSettings } = run;
+  const { cacheBytes, memoryBytes } = run;
+  // A trace defines its own value sizes.
+  const isTrace = workload.trace !== undefined;
+  const valueBytes = isTrace ? context.workload.recordBytesMax : workload.valueBytes;
+  const { module, durability = run.durability } = context.target;
+  const notes = [...(module.notes ?? []), ...(run.notes ?? []), ...context.storeNotes];
+  if (workload.dbBench !== undefined) notes.push(...listFoundKeyNotes(context.workload, outcome));
+  if (context.workload instanceof TraceWorkload) notes.push(...context.workload.notes);
+  if (unread > 0) notes.push(`${unread} keys could not be read after the run`);
+  if (target !== "sim" && faults.some(({ kind }) => kind === "partition")) {
+    const reason =
+      "all traffic between nodes goes through a ringbench proxy, so that it can be cut off";
+    notes.push(`the whole run is slower than one without a partition fault: ${reason}`);
+  }
+  const reportedFaults = toRowFaults(faults);
+  const durationMs = outcome.warmup.ms + outcome.elapsedNs / 1e6;
+  for (const fault of reportedFaults.filter(({ atMs }) => atMs > durationMs)) {
+    notes.push(`the run ended before this fault was injected: ${formatRowFault(fault)}`);
+  }
+  const row = makeRow(
+    {
+      module,
+      engine: store,
+      ...metadata,
+      benchmark: context.benchmark,
+      run: repeat,
+      durability,
+      records: workload.records,
+      concurrency: hasOneClient(context.workload) ? 1 : clients,
+      valueBytes,
+      cacheBytes,
+      notes,
+      hasFaults: faults.length > 0,
+      isKept: storeState.isSample,
+    },
+    outcome,
+  );
+  const full = {
+    ...row,
+    target,
+    engineSettings,
+    ...(!isVirtual(run) && stampMeasuredAt()),
+    ...(isExternal(run) && { external: true }),
+    ...(context.isCold && { cold: true }),
+    ...(memoryBytes !== undefined && { memoryBytes }),
+    ...(run.waitForCompactions === true && { waitForCompactions: true }),
+    ...mergeConditions(run),
+    ...getDataBytes(storeState),
+    ...(faults.length === 0 ? {} : { faults: reportedFaults }),
+    ...(row.operations === 0 ? {} : { availability: computeAvailability(outcome) }),
+    ...(staleness === undefined ? {} : { staleness }),
+  } as Row;
+  const isModelled = run.waitForCompactions === true && run.engine === "lsm";
+  return isModelled ? { ...full, model: predictTree(full, isUniform(run)) } : full;
+}
+
+/** Whether all keys are written equally often. */
+function isUniform(run: PlannedRun): boolean {
+  const { dbBench, core, properties } = run.workload;
+  const { requestdistribution, skew } = { ...properties, ...core?.core.inForce };
+  return dbBench !== undefined || requestdistribution === "uniform" || Number(skew) === 0;
+}
+
+function mergeConditions(run: PlannedRun): Pick<Row, "conditions"> {
+  const { conditions, workload } = run;
+  const all = { ...workload.conditions, ...conditions };
+  return Object.keys(all).length === 0 ? {} : { conditions: all };
+}
+
+/** Returns the size of the loaded data, if the runs have neither added nor removed records. */
+function getDataBytes({ loadedBytes, activity }: RowContext["storeState"]): Pick<Row, "dataBytes"> {
+  const isSame = activity.inserted + activity.deleted === 0;
+  return !loadedBytes || !isSame ? {} : { dataBytes: loadedBytes };
+}
+
+/**
+ * Returns whether the run uses a user-supplied engine. A database or an existing cluster never
+ * does, whatever the run's default engine is.
+ */
+function isExternal({ target, engine }: PlannedRun): boolean {
+  return target !== "store" && target !== "remote" && !engineNames().includes(engine);
+}

@@ -1,0 +1,60 @@
+// Waits until the node processes of a newly started cluster are ready to serve all their replicas.
+
+import type { ClusterError } from "../../cluster/errors.ts";
+import { AdminClient } from "../../cluster/transport/grpc/admin-client.ts";
+import type { StatusResponse } from "../../cluster/transport/grpc/admin-service.ts";
+import { wallClockMs } from "../../engines/storage/machine.ts";
+import type { Timer } from "../measure/timer.ts";
+
+const READY_POLL_INTERVAL_MS = 50;
+/**
+ * Limits the wait, since nodes may need a long time to rebuild lost data, and can serve requests
+ * meanwhile.
+ */
+const READY_POLLS_MAX = 200;
+
+type NodeReadiness = Pick<StatusResponse, "lacking" | "unreached">;
+
+/**
+ * The status assumed for a node that responds, but withholds details from clients without a token.
+ */
+const UNDISCLOSED_STATUS: NodeReadiness = { lacking: [], unreached: [] };
+
+/**
+ * Waits until nodes that were started together can reach each other, and each has confirmed that it
+ * is not missing data. Until then a node does not serve requests for its replicas, so the loss of
+ * another node could cause errors.
+ *
+ * @param hasEnded whether a node has exited, and so need not be waited for.
+ * @returns one message per missing connection; empty if all nodes can reach each other.
+ */
+export async function waitForClusterReady(
+  timer: Timer,
+  nodes: readonly { readonly id: string; readonly address: string }[],
+  hasEnded: (id: string) => boolean,
+  signal?: AbortSignal,
+): Promise<string[]> {
+  const admins = nodes.map(({ address }) => new AdminClient(address, wallClockMs));
+  let problems: string[] = [];
+  for (let left = READY_POLLS_MAX; left > 0 && signal?.aborted !== true; left--) {
+    const states = await Promise.all(admins.map(fetchReadiness));
+    problems = nodes.flatMap(({ id }, i) => {
+      const state = states[i];
+      if (state === undefined) return hasEnded(id) ? [] : [`${id} is not responding`];
+      const missed = state.unreached.filter((other) => !hasEnded(other));
+      return missed.map((other) => `${id} cannot reach ${other}`);
+    });
+    const hasAllData = states.every((state) => state === undefined || state.lacking.length === 0);
+    if (problems.length === 0 && hasAllData) break;
+    await new Promise<void>((resolve) => void timer.after(READY_POLL_INTERVAL_MS * 1e6, resolve));
+  }
+  for (const admin of admins) admin.close();
+  return problems;
+}
+
+/** Returns undefined if the node does not respond. */
+function fetchReadiness(admin: AdminClient): Promise<NodeReadiness | undefined> {
+  return admin.status().catch(({ code }: ClusterError) => {
+    return code === "CLUSTER_REFUSED" ? UNDISCLOSED_STATUS : undefined;
+  });
+}
