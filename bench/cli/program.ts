@@ -81,19 +81,10 @@ export async function main(
   const isData = DATA_COMMANDS.has(argv[0]!) && process.stdout.isTTY !== true;
   const context = { ...withSanitizedOutput(given, isData) };
   let next = Exit.ok as Exit | NextCommand;
-  const program = new Command("ringbench");
+  const program = createRootCommand();
   const done = (given: Exit | NextCommand): void => {
     next = given;
   };
-  program
-    .description(
-      "Compares key-value stores: storage engines, replicated clusters, other databases.",
-    )
-    .version(getRingbenchVersion(), "-V, --version", "print the version")
-    .helpCommand(false)
-    // Arguments are omitted, so that most descriptions fit on one line.
-    .configureHelp({ subcommandTerm: (child) => child.name() })
-    .addHelpText("after", EXIT_CODES);
   const chosen = argv.find((arg) => arg !== "--");
   for (const [name, { about, load }] of Object.entries(commands)) {
     const child = name === chosen ? (await load())(context, done) : new Command(name);
@@ -144,6 +135,21 @@ export async function main(
     context.warn(from?.locate(failure.line) ?? failure.line);
     return failure.exit;
   }
+}
+
+/** Creates the `ringbench` command with its help and version, but without subcommands. */
+function createRootCommand(): Command {
+  const program = new Command("ringbench");
+  program
+    .description(
+      "Compares key-value stores: storage engines, replicated clusters, other databases.",
+    )
+    .version(getRingbenchVersion(), "-V, --version", "print the version")
+    .helpCommand(false)
+    // Arguments are omitted, so that most descriptions fit on one line.
+    .configureHelp({ subcommandTerm: (child) => child.name() })
+    .addHelpText("after", EXIT_CODES);
+  return program;
 }
 
 /**

@@ -156,11 +156,7 @@ async function openCluster(
         const clients = [new ClusterStoreClient(client, keyspace, cluster)];
         return new ClientTarget(parts, { clients, failures, userBytes, oracle });
       },
-      /** Sums the statistics of all engines, and adds the bytes that clients wrote and read. */
-      stats: () => {
-        const sums = sumStats(engines.map((engine) => engine.stats()));
-        return { ...sums, userBytesWritten: userBytes.written, userBytesRead: userBytes.read };
-      },
+      stats: () => sumClusterStats(engines, userBytes),
       flush: async () => {
         for (const engine of engines) await engine.flush();
       },
@@ -172,6 +168,12 @@ async function openCluster(
     release();
     throw error;
   }
+}
+
+/** Sums the statistics of all engines, and adds the bytes that clients wrote and read. */
+function sumClusterStats(engines: readonly Engine[], userBytes: UserBytes) {
+  const sums = sumStats(engines.map((engine) => engine.stats()));
+  return { ...sums, userBytesWritten: userBytes.written, userBytesRead: userBytes.read };
 }
 
 /** Waits for all promises to settle, and then rejects with the first error, if any. */

@@ -48,14 +48,7 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
   try {
     const getAddress = () => servers?.address ?? store.address!;
     const connectOptions = await createConnectOptions(run, getAddress());
-    const opened = await connect(getAddress(), connectOptions);
-    try {
-      const place = redactPasswords(getAddress());
-      await claimSpace(opened, { ...connectOptions, endpoint: place, isNew: !isPreloaded });
-    } catch (error) {
-      await opened.close();
-      throw error;
-    }
+    const opened = await connectAndClaim(getAddress, connectOptions, !isPreloaded);
     const current = new CurrentStore(opened, () => {
       return connect(getAddress(), { ...connectOptions, isHurt: true });
     });
@@ -63,10 +56,7 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
     const { measure, end } = await startLoadSources(parts, {
       store: { ...shared, address: getAddress(), isLoaded: true },
     });
-    const isChecked =
-      run.isJudged !== false &&
-      measure === undefined &&
-      getWorkloadRequirements(run.workload).expireSeconds === 0;
+    const isChecked = measure === undefined && allowsStalenessCheck(run);
     const oracle = isChecked ? new StalenessOracle(clock, false) : undefined;
     const module = createServedModule(run.engine, opened, connectOptions, {
       clients: current.clients,
@@ -118,6 +108,28 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
     await servers?.close();
     throw error;
   }
+}
+
+/** Connects to the store and claims the run's space in it. Disconnects if the claim fails. */
+async function connectAndClaim(
+  getAddress: () => string,
+  options: StoreUse,
+  isNew: boolean,
+): Promise<ServedStore> {
+  const opened = await connect(getAddress(), options);
+  try {
+    const endpoint = redactPasswords(getAddress());
+    await claimSpace(opened, { ...options, endpoint, isNew });
+  } catch (error) {
+    await opened.close();
+    throw error;
+  }
+  return opened;
+}
+
+/** Reads are not checked if the run turns the check off, or if its records expire. */
+function allowsStalenessCheck(run: PlannedRun): boolean {
+  return run.isJudged !== false && getWorkloadRequirements(run.workload).expireSeconds === 0;
 }
 
 /**

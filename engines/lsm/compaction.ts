@@ -185,16 +185,19 @@ function* merge(job: CompactionJob, inputs: Inputs, output: TableOutput): JobSte
     yield stepBytes;
     stepBytes = 0;
   }
-  if (entriesRead !== inputs.entryCount) {
-    const first = inputs.groups.flat()[0]!;
-    const problem =
-      `expected ${inputs.entryCount} entries in the ` + `compaction inputs, found ${entriesRead}`;
-    throw corruption(first.file.path, 0, problem);
-  }
+  checkEntryCount(inputs, entriesRead);
   yield* output.finish();
   const tables = output.publish();
   const bytesWritten = sumWrittenBytes(tables);
   return { tables, bytesRead: inputs.bytesRead, bytesWritten, rangeEntries };
+}
+
+/** Throws a corruption error unless the merge has read as many entries as the inputs declare. */
+function checkEntryCount(inputs: Inputs, entriesRead: number): void {
+  if (entriesRead === inputs.entryCount) return;
+  const first = inputs.groups.flat()[0]!;
+  const expected = `expected ${inputs.entryCount} entries in the compaction inputs`;
+  throw corruption(first.file.path, 0, `${expected}, found ${entriesRead}`);
 }
 
 /** The value or value pointer of an entry, as it is written to the output. */

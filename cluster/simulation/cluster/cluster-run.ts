@@ -99,24 +99,7 @@ export async function runCluster(
   const { world, nodes, hints } = machines;
   extension?.begin(world, nodes);
   if (plan.isBuggifyDisabled === true) world.probes.disableBuggify();
-  const history: HistoryEvent[] = [];
-  const responses: SessionResponse[] = [];
-  const multiKeyReads: MultiKeyRead[] = [];
-  let processes = 0;
-  const createSession = (name: string, dc?: string): ClientSession =>
-    new ClientSession({
-      name,
-      world,
-      ring,
-      shape,
-      history,
-      answers: responses,
-      multiKeyReads,
-      overrides: getOverrides(name),
-      ...(dc === undefined ? {} : { dc }),
-      random: random.split("sessions").split(name),
-      nextProcess: () => processes++,
-    });
+  const { createSession, log } = createSessionFactory(world, ring, shape, random, getOverrides);
   const auditStart = new AuditStart(world, chaosMs + settleMs, () => machines.listRebuilding());
   const tasks = new Tasks(world);
   for (const [session, operations] of Map.groupBy(plan.operations, (it) => it.session)) {
@@ -157,14 +140,41 @@ export async function runCluster(
     rings: [...machines.rings.values()],
     transferred: machines.transferred,
     overdue,
-    history,
-    answers: responses,
-    multiKeyReads,
+    ...log,
     unread: [...unread],
     catchUps,
     auditMs,
     beforeAudit,
   };
+}
+
+/** Returns a function that creates client sessions, and the log that all of them record into. */
+function createSessionFactory(
+  world: World,
+  ring: Ring,
+  shape: ClusterPlan["shape"],
+  random: RandomStream,
+  getOverrides: (session: string) => SessionOverrides,
+) {
+  const history: HistoryEvent[] = [];
+  const responses: SessionResponse[] = [];
+  const multiKeyReads: MultiKeyRead[] = [];
+  let processes = 0;
+  const createSession = (name: string, dc?: string): ClientSession =>
+    new ClientSession({
+      name,
+      world,
+      ring,
+      shape,
+      history,
+      answers: responses,
+      multiKeyReads,
+      overrides: getOverrides(name),
+      ...(dc === undefined ? {} : { dc }),
+      random: random.split("sessions").split(name),
+      nextProcess: () => processes++,
+    });
+  return { createSession, log: { history, answers: responses, multiKeyReads } };
 }
 
 /** Tracks the client and operator tasks that must finish before the run ends. */

@@ -112,6 +112,22 @@ async function run(
   for (const action of shape.actions) {
     world.scheduler.schedule(action.atMs * 1000, () => performAction(action));
   }
+  scheduleDeathRecording(world, shape, times);
+  await world.run(chaosMs, shape.endMs - chaosMs);
+  const { views, stalls, strangers: foreignNodes } = checkers;
+  const verdicts = [...views.getVerdicts(), stalls.getVerdict(), foreignNodes.getVerdict()];
+  const outcome = buildSeedOutcome(world, [], [...verdicts, checkProcessErrors(world)]);
+  // There are no clients, so the script's actions count as operations.
+  const operations = shape.actions.length + shape.deaths.length;
+  return { ...outcome, operations, measures: { counts: collectCounts(plan as MemberPlan, times) } };
+}
+
+/** Schedules the recording of each scripted death, and of how many members can detect it. */
+function scheduleDeathRecording(
+  world: World,
+  shape: MemberPlan["shape"],
+  times: DetectionTimes,
+): void {
   for (const { node, atMs } of shape.deaths) {
     world.scheduler.schedule(atMs * 1000, () => times.recordDeath(node, atMs), "plain");
     // All nodes that the script kills are dead by the time this runs.
@@ -122,13 +138,6 @@ async function run(
     };
     world.scheduler.schedule((atMs + DEATHS_WITHIN_MS) * 1000, countObservers, "plain");
   }
-  await world.run(chaosMs, shape.endMs - chaosMs);
-  const { views, stalls, strangers: foreignNodes } = checkers;
-  const verdicts = [...views.getVerdicts(), stalls.getVerdict(), foreignNodes.getVerdict()];
-  const outcome = buildSeedOutcome(world, [], [...verdicts, checkProcessErrors(world)]);
-  // There are no clients, so the script's actions count as operations.
-  const operations = shape.actions.length + shape.deaths.length;
-  return { ...outcome, operations, measures: { counts: collectCounts(plan as MemberPlan, times) } };
 }
 
 function applyAction(process: MemberProcess | undefined, { kind, forMs }: MemberAction): void {

@@ -110,16 +110,7 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
     everyMs: 400 + shapeRandom.nextBelow(1000),
   });
   const faults = baseCluster.keyspace.conflicts === "lww" ? limitClockSkew(drawn) : drawn;
-  const operations = drawOperations(random.split("operations"), {
-    // No scans, because a scan would also return the keys of other periods.
-    untilMs: virtualMs + CLIENT_GRACE_MS,
-    hasDeletes: true,
-    hasScans: false,
-  }).map((operation, i) => {
-    const period = Math.floor(operation.atMs / KEY_PERIOD_MS);
-    const readsPreviousPeriod = operation.f === "get" && i % 2 === 0 && period > 0;
-    return { ...operation, key: `${operation.key}.${readsPreviousPeriod ? period - 1 : period}` };
-  });
+  const operations = drawPeriodOperations(random.split("operations"), virtualMs);
   const ringChanges = CHANGE_TIME_FRACTIONS.map((fraction, i): PlannedRingChange => {
     const members =
       i === 0
@@ -147,6 +138,20 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
     faults: sortFaultsByTime([...faults, ...soleCopyFaults]),
     shape: { ...baseCluster, ringNodes, ring },
   };
+}
+
+/** Draws operations whose keys change every KEY_PERIOD_MS. Some reads use the previous keys. */
+function drawPeriodOperations(random: RandomStream, virtualMs: number): ClusterPlan["operations"] {
+  return drawOperations(random, {
+    // No scans, because a scan would also return the keys of other periods.
+    untilMs: virtualMs + CLIENT_GRACE_MS,
+    hasDeletes: true,
+    hasScans: false,
+  }).map((operation, i) => {
+    const period = Math.floor(operation.atMs / KEY_PERIOD_MS);
+    const readsPreviousPeriod = operation.f === "get" && i % 2 === 0 && period > 0;
+    return { ...operation, key: `${operation.key}.${readsPreviousPeriod ? period - 1 : period}` };
+  });
 }
 
 /**

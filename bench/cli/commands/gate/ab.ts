@@ -96,14 +96,7 @@ async function compareVersions(
   flags: AbFlags,
 ): Promise<Exit> {
   checkOutputs(flags);
-  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
-  const env = {
-    base: parseEnv("--base-env", flags.baseEnv),
-    head: parseEnv("--head-env", flags.headEnv),
-  };
-  const options = parseEvaluationOptions(flags);
-  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
-  const evaluationSettings = { ...options, rules };
+  const { maxRuns, env, evaluationSettings } = parseTrialFlags(flags);
   const baseVersion = findBaseVersion({
     given: flags.base ?? "",
     head: flags.head,
@@ -165,6 +158,18 @@ async function compareVersions(
     tempDir.close();
     interrupt.close();
   }
+}
+
+function parseTrialFlags(flags: AbFlags) {
+  const maxRuns = parseCount("--runs", flags.runs, { min: 6, max: 1000 });
+  const env = {
+    base: parseEnv("--base-env", flags.baseEnv),
+    head: parseEnv("--head-env", flags.headEnv),
+  };
+  const options = parseEvaluationOptions(flags);
+  const rules = { ...options.rules, ...(flags.together && { isPaired: flags.together }) };
+  const evaluationSettings = { ...options, rules };
+  return { maxRuns, env, evaluationSettings };
 }
 
 interface MeasureOptions {
