@@ -125,7 +125,8 @@ function openC(options: EngineOptions): Engine {
     stats: () => closing !== undefined ? {} :
       { keys: native.engine_keys(store), diskBytes: native.engine_log_length(store), files: 1 },
     scan: unsupported, snapshot: unsupported,
-    compact: async () => unsupported(), verify: async () => unsupported(), checkpoint: async () => unsupported(),
+    compact: async () => unsupported(), verify: async () => unsupported(),
+    checkpoint: async () => unsupported(),
     close: () => (closing ??= close()),
   };
 }

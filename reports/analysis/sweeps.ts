@@ -227,7 +227,8 @@ function stripEnginePrefix(name: string): string {
 }
 
 function formatSetting(name: string, value: string | number | undefined): string {
-  return `${stripEnginePrefix(name)}=${value === undefined ? "default" : formatSweepValue(name, value)}`;
+  const valueText = value === undefined ? "default" : formatSweepValue(name, value);
+  return `${stripEnginePrefix(name)}=${valueText}`;
 }
 
 const SETTING_LABELS: Readonly<Record<string, string>> = {

@@ -123,7 +123,8 @@ export function renderAnswerSection(
     ? renderKeyMetrics(onlyWorkload, subjects, bars)
     : renderWorkloadTable(workloads, subjects);
   const lines = reasons.map((line) => html`<li>${line}</li>`);
-  const markup = html`<div class="verdict" id="verdict"><p class="answer">${preventFlagBreaks(text)}</p>
+  const answer = preventFlagBreaks(text);
+  const markup = html`<div class="verdict" id="verdict"><p class="answer">${answer}</p>
 ${notes.map((note) => html`<p>${note}</p>`)}
 ${clusters?.table ?? html`${table}${renderLegend(workloads)}`}
 ${lines.length === 0 ? undefined : html`<ul class="reasons">${lines}</ul>`}
@@ -404,8 +405,10 @@ function renderKeyMetrics(
   const rows = workload.entries.map(({ figures: metrics }) => metrics);
   const [first, ...others] = listChoiceColumns(rows);
   const required = others.filter((metric) => hasRequirementOnColumn(metric, rows));
+  const columns = [...(first ? [first] : []), ...required];
+  const metricTable = renderMetricTable(workload, subjects, columns, SPEED_METRICS);
   const table = html`<div id="overview">
-${renderMetricTable(workload, subjects, [...(first ? [first] : []), ...required], SPEED_METRICS)}</div>`;
+${metricTable}</div>`;
   if (bars === undefined) return table;
   const isRepeated = bars.bars.some(({ runs }) => runs > 1);
   const caption = isRepeated ? "Whiskers show the lowest and the highest run." : "One run each.";
@@ -435,7 +438,8 @@ function renderMetricTable(
       const value = read(place.figures);
       return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
     });
-    const name = html`<th scope="row">${renderEngineName(place.engine, subjects, all)} ${renderMark(place)}
+    const engineName = renderEngineName(place.engine, subjects, all);
+    const name = html`<th scope="row">${engineName} ${renderMark(place)}
 ${place.group && renderProblemNote(place.group, checked)}</th>`;
     return html`<tr>${name}${cells}</tr>`;
   });
@@ -500,6 +504,7 @@ function renderLegend(workloads: readonly Workload[]): Markup | undefined {
     conditions === undefined || !isSame
       ? undefined
       : `Measured with ${conditions.replaceAll(" · ", ", ")}.`;
-  return html`<p class="legend-text">${workloads.length > 1 ? metricNote : undefined}${marks}${harness}
+  const shownMetricNote = workloads.length > 1 ? metricNote : undefined;
+  return html`<p class="legend-text">${shownMetricNote}${marks}${harness}
 ${measured}</p>`;
 }

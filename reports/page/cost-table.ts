@@ -64,8 +64,9 @@ export function renderCostTable(
     const rows = set.groups.map((group, index) => {
       const span = html`<th scope="rowgroup" rowspan="${set.groups.length}">${set.title}</th>`;
       const cells = shown.map((column) => html`<td>${formatCell(group, column)}</td>`);
+      const problemNote = renderProblemNote(group, SHOWN_METRICS);
       return html`<tr>${index === 0 ? span : undefined}
-<th scope="row">${renderSubjectName(group.subject)}${renderProblemNote(group, SHOWN_METRICS)}</th>${cells}</tr>`;
+<th scope="row">${renderSubjectName(group.subject)}${problemNote}</th>${cells}</tr>`;
     });
     return rows.length === 0 ? undefined : html`<tbody>${rows}</tbody>`;
   });

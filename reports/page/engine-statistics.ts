@@ -86,11 +86,12 @@ ${renderProblemNote(group, SHOWN_METRICS)}</th>${cells}
     });
     return html`<tbody>${rows}</tbody>`;
   });
+  const levelsHeader = hasLevels ? html`<th>Levels</th>` : undefined;
   const table = html`<div class="scroll" tabindex="0"><table class="engines">
 <caption>Statistics reported by each engine at the end of a run, median over the runs. A dash means
 that the engine does not report the value.</caption>
 <thead><tr><th>Benchmark</th><th>Store</th>${head}
-<th>Bytes written</th><th>In memory</th>${hasLevels ? html`<th>Levels</th>` : undefined}</tr></thead>
+<th>Bytes written</th><th>In memory</th>${levelsHeader}</tr></thead>
 ${bodies}</table></div>`;
   const summary = "amplification, files, caches, syncs, stalls";
   return renderPanel(`${idPrefix}-figures`, "Engine statistics", summary, table);

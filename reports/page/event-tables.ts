@@ -36,9 +36,10 @@ export function renderEventTables(set: ComparisonSet, listedMax: number): Markup
   if (groups.length === 0) return undefined;
   const kinds = listEventKinds(groups.flatMap((group) => group.rows));
   const items = kinds.map((kind) => html`<li>${renderMarker(kind)}${kind}</li>`);
+  const eventList = listedMax > 0 ? renderEventList(groups, listedMax) : undefined;
   return html`<div class="events"><h3>Background events of the engines</h3>
 <ul class="event-kinds" aria-label="Markers below the charts over time">${items}</ul>
-${renderEventSummary(groups)}${renderDroppedNote(groups)}${listedMax > 0 ? renderEventList(groups, listedMax) : undefined}</div>`;
+${renderEventSummary(groups)}${renderDroppedNote(groups)}${eventList}</div>`;
 }
 
 function renderMarker(kind: string): Markup {
@@ -57,11 +58,10 @@ function listEventKinds(rows: readonly Row[]): string[] {
 function renderEventSummary(groups: readonly Group[]): Markup {
   const bodies = groups.map((group) => {
     const kinds = listEventKinds(group.rows);
+    const name = renderSubjectName(group.subject);
     const rows = kinds.map((kind, index) => {
       const store =
-        index === 0
-          ? html`<th scope="rowgroup" rowspan="${kinds.length}">${renderSubjectName(group.subject)}</th>`
-          : undefined;
+        index === 0 ? html`<th scope="rowgroup" rowspan="${kinds.length}">${name}</th>` : undefined;
       return html`<tr>${store}<td class="t">${renderMarker(kind)}${kind}</td>
 ${renderTotalsCells(group.rows.map((row) => computeEventTotals(row, kind)))}</tr>`;
     });

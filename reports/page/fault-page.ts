@@ -31,10 +31,11 @@ export function renderFaultPage(result: FaultResult): string {
     ...listFaultNotes(rows),
     ...skipped.map(({ engine, reason }) => `${engine} was skipped: ${reason}`),
   ].map((text) => html`<li>${text}</li>`);
+  const noteList = noteItems.length === 0 ? undefined : html`<ul>${noteItems}</ul>`;
   const body = html`<main>${renderPageHeader(title, meta)}
 <section id="answer"><h2>Which engines detect corruption</h2>
 <p class="answer">${describeFaultVerdict(rows)}</p>
-${renderSummaryTable(rows)}${OUTCOMES_LEGEND}${noteItems.length === 0 ? undefined : html`<ul>${noteItems}</ul>`}</section>
+${renderSummaryTable(rows)}${OUTCOMES_LEGEND}${noteList}</section>
 ${FAULT_NAMES.map((fault) => renderFaultSection(fault, rows))}</main>`;
   return renderHtmlPage(title, body, []);
 }
@@ -47,7 +48,8 @@ function renderSummaryTable(rows: readonly FaultRow[]): Markup {
     const row = rows.find((candidate) => candidate.engine === engine && candidate.fault === fault);
     if (row === undefined || row.cases === 0) return html`<td class="t">not tried</td>`;
     const incorrect = countIncorrectOutcomes(row);
-    return html`<td>${incorrect === 0 ? "0" : html`<b>${formatCount(incorrect)}</b>`}<small class="range">of
+    const count = incorrect === 0 ? "0" : html`<b>${formatCount(incorrect)}</b>`;
+    return html`<td>${count}<small class="range">of
 ${formatCount(row.cases)}</small></td>`;
   };
   const lines = engines.map(
@@ -70,7 +72,8 @@ function renderFaultSection(fault: (typeof FAULT_NAMES)[number], all: readonly F
   const lines = rows.map((row) => {
     const cells = FAULT_COLUMNS.map((name) => {
       const text = formatFaultCell(row, name);
-      return html`<td>${isIncorrectOutcome(name) && row[name] > 0 ? html`<b>${text}</b>` : text}</td>`;
+      const content = isIncorrectOutcome(name) && row[name] > 0 ? html`<b>${text}</b>` : text;
+      return html`<td>${content}</td>`;
     });
     const { engine, engineVersion, durability } = row;
     return html`<tr><th scope="row">${engine} <small>${engineVersion}, ${durability}</small></th>

@@ -45,9 +45,10 @@ function renderGrowthSection(choice: Choice, title: string): Markup | undefined 
     const valueCells = cells.map((cell) => html`<td class="n">${cell}</td>`);
     return html`<tr><th scope="row">${engine}</th>${valueCells}</tr>`;
   });
+  const headers = titles.map((heading) => html`<th class="n">${heading}</th>`);
   return html`<section><h2>Growth with data size${title}</h2>
 <div class="scroll" tabindex="0"><table>
-<thead><tr><th>${first}</th>${titles.map((heading) => html`<th class="n">${heading}</th>`)}</tr></thead>
+<thead><tr><th>${first}</th>${headers}</tr></thead>
 <tbody>${rows}</tbody></table></div><p>${table.note}</p></section>`;
 }
 

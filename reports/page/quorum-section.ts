@@ -421,7 +421,8 @@ function renderCostTable(lines: readonly QuorumLine[]): Markup {
 failed: no results</td>${cells}</tr>`;
     }
     const { stale, predicted } = line;
-    const expected = html`<td>${predicted === undefined ? ABSENT : formatPercentage(predicted)}</td>`;
+    const predictedText = predicted === undefined ? ABSENT : formatPercentage(predicted);
+    const expected = html`<td>${predictedText}</td>`;
     return html`<tr>${name}${costs.map((column) => renderMetricCell(line, column))}
 ${renderSpreadCell(stale, formatPercentage)}${isPredicted ? expected : undefined}
 ${renderMetricCell(line, LOST_UPDATES)}${renderMetricCell(line, AVAILABILITY)}${cells}</tr>`;

@@ -202,13 +202,15 @@ function renderTargetSection(
   const compare = createCompareChart(verdicts, floorNs, detail.everyRun, id, (set) => {
     return findChoice(set) !== undefined;
   });
+  const modelTable = renderModelTable(sets, id);
+  const statistics = renderEngineStatistics(sets, id);
   const markup = html`${renderChangesSection(sets, labels, id)}
 <section id="${id}">
 <h2>${title}</h2>
 ${cores.length === 0 ? undefined : html`<ul id="${id}-cores">${cores}</ul>`}
 ${first}
 ${sections.map((section) => section.markup)}
-${renderCompareSection(compare)}${renderModelTable(sets, id)}${renderEngineStatistics(sets, id)}${renderCostTable(sets, id)}
+${renderCompareSection(compare)}${modelTable}${statistics}${renderCostTable(sets, id)}
 </section>`;
   const charts: ChartSpec[] = [
     ...sections.flatMap((section) => section.charts),
@@ -252,9 +254,11 @@ function renderConsistencyChecks(results: readonly Result[]): Markup | undefined
   const clean = checks.filter(({ isSound }) => isSound);
   const runs = clean.length === 1 ? "1 run" : `${clean.length} runs`;
   const summary = "no acknowledged write was lost, and no read was stale";
+  const cleanPanel =
+    clean.length === 0 ? undefined : renderPanel("judged-sound", runs, summary, renderList(clean));
   return html`<section id="judged"><h2>Promised and observed consistency</h2>
 ${renderList(checks.filter(({ isSound }) => !isSound))}
-${clean.length === 0 ? undefined : renderPanel("judged-sound", runs, summary, renderList(clean))}</section>`;
+${cleanPanel}</section>`;
 }
 
 function renderWarnings(warnings: readonly string[]): Markup | undefined {

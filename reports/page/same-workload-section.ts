@@ -68,10 +68,12 @@ function renderStoreRow(group: Group, isFastest: boolean, highest: number): Mark
     settled === undefined
       ? undefined
       : html`<small class="range">${formatRate(settled)} with compaction</small>`;
+  const rateCell = renderRangeCell(rate, formatRate, html`${settledNote}${bar}`);
+  const lossCondition = describeWriteLossCondition(first) ?? ABSENT;
   return html`<tr><th scope="row">${renderSubjectName(subject)}${mark}
 <small>${describeCopies(first)}</small>${renderProblemNote(group, SPEED_METRICS)}</th>
-${renderRangeCell(rate, formatRate, html`${settledNote}${bar}`)}${renderRangeCell(p99, formatNanoseconds)}
-<td class="t">${describeWriteLossCondition(first) ?? ABSENT}${renderObservedAnomalies(rows)}</td></tr>`;
+${rateCell}${renderRangeCell(p99, formatNanoseconds)}
+<td class="t">${lossCondition}${renderObservedAnomalies(rows)}</td></tr>`;
 }
 
 function describeCopies({ cluster }: Row): string {

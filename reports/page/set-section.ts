@@ -171,7 +171,8 @@ function formatThroughputCaption(set: ComparisonSet): string {
   const shown =
     "Operations finished in each interval. Shaded: the warm-up, " +
     "which is excluded from all metrics.";
-  return `${shown}${offered}${describeErrorMarkers(set)}${describeEventLanes(set)}${describeFailedRuns(set)}`;
+  const markers = `${describeErrorMarkers(set)}${describeEventLanes(set)}`;
+  return `${shown}${offered}${markers}${describeFailedRuns(set)}`;
 }
 
 function formatLatencyCaption(set: ComparisonSet): string {

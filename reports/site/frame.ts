@@ -31,6 +31,7 @@ interface Page {
 }
 
 export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Page): string {
+  const homeLink = html`<a href="${rootPath}index.html">${site.title}</a>`;
   return html`<!doctype html>
 <html lang="en">
 <head>
@@ -43,7 +44,7 @@ export function renderSitePage(site: SiteSettings, { title, rootPath, body }: Pa
 <script src="${rootPath}site.js" defer></script>
 </head>
 <body><main>
-<nav><a href="${rootPath}index.html">${site.title}</a> <a href="${rootPath}results.html">All results</a>
+<nav>${homeLink} <a href="${rootPath}results.html">All results</a>
 <a href="${rootPath}rules.html">Rules</a> <a href="${rootPath}all.csv">CSV</a></nav>
 <h1>${title}</h1>
 ${body}

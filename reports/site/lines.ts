@@ -89,6 +89,10 @@ between ${before.version} (${before.day}) and ${after.version} (${after.day})</l
   });
   const changeItems = drawn.flatMap((each) => each.changeItems);
   const title = isLatency ? "Response p99" : metric;
+  const changeSummary =
+    changeItems.length > 0
+      ? html`<ul>${changeItems}</ul>`
+      : html`<p class="legend-text">${NO_CHANGE}</p>`;
   return html`<section id="versions"><h2>${title}, by version</h2>
 <p class="keys">${drawn.map(({ key }) => key)}</p>
 <svg class="lines" role="img" aria-label="${title} in ${entries.length} results">${grid}
@@ -96,7 +100,7 @@ between ${before.version} (${before.day}) and ${after.version} (${after.day})</l
 preserveAspectRatio="none">${drawn.map(({ paths }) => paths)}</svg>
 <text x="14%" y="244">oldest</text>
 <text x="98%" y="244" text-anchor="end">newest</text></svg>
-${changeItems.length > 0 ? html`<ul>${changeItems}</ul>` : html`<p class="legend-text">${NO_CHANGE}</p>`}
+${changeSummary}
 </section>`;
 }
 

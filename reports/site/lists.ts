@@ -82,10 +82,14 @@ function renderLeaderboardPage(
   more: Markup | undefined,
 ) {
   const titles = ["Traffic", "Size", "Durability", "Machine", "Leads", "Confidence?", "Measured?"];
+  const table =
+    rows.length === 0
+      ? html`<p>There are no results yet.</p>`
+      : renderFilterableTable(titles, rows);
   const body = html`<p>Each row is one measurement that compares stores with equal settings on one
 machine. A lead applies only to that machine. A leader is grey if a newer version has been
 measured.</p>${more}
-<section>${rows.length === 0 ? html`<p>There are no results yet.</p>` : renderFilterableTable(titles, rows)}
+<section>${table}
 </section>`;
   return renderSitePage(site, { title: "Which store leads?", rootPath: "", body });
 }
@@ -121,8 +125,9 @@ function renderLeaderboardRow(
 function renderResultsPage(site: SiteSettings, all: readonly ListedResult[]): string {
   const rows = all.map((listed) => {
     const { address, title, machine, startedAt, by = "anonymous" } = listed;
+    const pagePath = getResultPagePath(address);
     const cells = [
-      html`<a class="title" href="${getResultPagePath(address)}">${title}</a><small>${address}</small>`,
+      html`<a class="title" href="${pagePath}">${title}</a><small>${address}</small>`,
       ...[
         startedAt.slice(0, 10),
         html`${by}${renderTrustBadges(listed)}`,

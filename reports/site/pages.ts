@@ -33,15 +33,18 @@ export function renderResultPage(site: SiteSettings, listed: ListedResult, resul
   const { answer, environment } = result;
   const sections = standings.map((ranking) => {
     const { question, traffic, text } = ranking;
-    return html`<section><h2><a href="${ROOT_PATH}${getQuestionPagePath(question)}">${traffic}</a></h2>
+    const pagePath = getQuestionPagePath(question);
+    return html`<section><h2><a href="${ROOT_PATH}${pagePath}">${traffic}</a></h2>
 <p class="conditions">${formatConditions(ranking)}</p><p>${text}</p>
 ${renderRankingTable(ranking, listed)}</section>\n`;
   });
   const answerParagraphs =
     answer && [answer.text, ...answer.about].map((line) => html`<p>${line}</p>`);
   const caveats = environment.warnings.map((line) => html`<li>${line}</li>`);
-  const body = html`<p class="meta">${formatInstant(startedAt)} by ${by}${renderTrustBadges(listed)}<br>
-${machine}</p>${renderNotice(listed)}${answerParagraphs && html`<div class="verdict">${answerParagraphs}</div>`}
+  const badges = renderTrustBadges(listed);
+  const verdict = answerParagraphs && html`<div class="verdict">${answerParagraphs}</div>`;
+  const body = html`<p class="meta">${formatInstant(startedAt)} by ${by}${badges}<br>
+${machine}</p>${renderNotice(listed)}${verdict}
 ${caveats.length === 0 ? "" : html`<div class="warnings"><h2>Caveats</h2><ul>${caveats}</ul></div>`}
 ${listed.copies === undefined ? renderAgreement(result) : ""}${sections}
 ${renderClaimsSection([result])}${renderRepeatSection(listed, result)}`;
@@ -53,7 +56,8 @@ function formatConditions({ durability, conditions }: QuestionRanking): string {
 }
 
 function renderResultLink(address: string): Markup {
-  return html`<a href="${ROOT_PATH}${getResultPagePath(encodeURIComponent(address))}">${address}</a>`;
+  const pagePath = getResultPagePath(encodeURIComponent(address));
+  return html`<a href="${ROOT_PATH}${pagePath}">${address}</a>`;
 }
 
 function renderNotice({ notice }: ListedResult): Markup | undefined {
@@ -87,11 +91,7 @@ following command repeats the measurement and reports whether your result agrees
     ...[...external].map((name) => html`${name} is not built in: its name is unverified.`),
     ...modules.map(({ path, sha256 }) => html`It requires the module ${path} (SHA-256 ${sha256}).`),
     ...skipped.map(({ engine, reason }) => html`${engine} was skipped: ${reason}`),
-    ...(repeats
-      ? [
-          html`It repeats ${renderResultLink(repeats.address)}, and ${OUTCOME_PHRASES[repeats.outcome][0]}.`,
-        ]
-      : []),
+    ...(repeats ? [renderRepeatNote(repeats)] : []),
     ...(copies
       ? [html`It copies rows from ${renderResultLink(copies)}, so it is not a repeat.`]
       : []),
@@ -105,6 +105,10 @@ following command repeats the measurement and reports whether your result agrees
 <pre>${formatCommand(command)}</pre>
 ${lines.length === 0 ? "" : html`<ul>${lines.map((line) => html`<li>${line}</li>`)}</ul>`}
 </section>`;
+}
+
+function renderRepeatNote({ address, outcome }: NonNullable<ListedResult["repeats"]>): Markup {
+  return html`It repeats ${renderResultLink(address)}, and ${OUTCOME_PHRASES[outcome][0]}.`;
 }
 
 /** A bar invites a comparison, so unusable runs get none. */

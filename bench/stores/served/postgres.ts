@@ -82,7 +82,7 @@ interface ConnectionPair {
  * Unprivileged users cannot see the states of standbys, so hidden states are assumed to be
  * streaming and synchronous.
  */
-const SERVER_INFO_QUERY = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
+const SERVER_INFO_SQL = `SELECT current_setting('server_version'), current_setting('fsync') = 'on',
   (SELECT count(*)::int FROM pg_stat_replication WHERE coalesce(state, 'streaming') = 'streaming'),
   (SELECT count(*)::int FROM pg_stat_replication
     WHERE coalesce(sync_state, 'sync') IN ('sync', 'quorum')),
@@ -91,7 +91,7 @@ const SERVER_INFO_QUERY = `SELECT current_setting('server_version'), current_set
     - (SELECT sum(numbackends)::int FROM pg_stat_database)`;
 
 function fetchServerInfo(connection: Connection): Promise<PostgresServerInfo> {
-  return connection.query({ text: SERVER_INFO_QUERY }, [], ([row]) => {
+  return connection.query({ text: SERVER_INFO_SQL }, [], ([row]) => {
     const [version, syncs, standbys, synchronous, names, freeConnections] = row as [
       ...[string, boolean, number, number],
       ...[string, number],

@@ -40,6 +40,7 @@ import { connectLoadSource, type LoadFlags } from "./load-source.ts";
 import { createRerunCommand, isCommandResult } from "./rerun-command.ts";
 import { runEach } from "./run-each.ts";
 
+const PUBLISHED_NAMES = listPresetNames(PUBLISHED_PRESETS_DIR).join(", ");
 const EXAMPLE = `
 Examples:
   $ ringbench run quorum --dry-run
@@ -48,7 +49,7 @@ Examples:
   $ ringbench run --schema > experiment.schema.json
 
 Presets: ${listPresetNames().join(", ")}.
-Published results (\`run published\` reruns them all): ${listPresetNames(PUBLISHED_PRESETS_DIR).join(", ")}.
+Published results (\`run published\` reruns them all): ${PUBLISHED_NAMES}.
 For clusters it prints the fraction of stale reads, and recommends a setting.
 To resume an interrupted run, repeat the command with the same --out.
 Format of the file: docs/experiments.md.`;

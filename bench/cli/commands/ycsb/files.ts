@@ -149,8 +149,9 @@ function formatRate(opsPerSec: number): string {
 function formatTimestamp(ms: number): string {
   const date = new Date(ms);
   const padTwoDigits = (value: number) => String(value).padStart(2, "0");
-  const day = `${date.getFullYear()}-${padTwoDigits(date.getMonth() + 1)}-${padTwoDigits(date.getDate())}`;
-  const time = `${padTwoDigits(date.getHours())}:${padTwoDigits(date.getMinutes())}:${padTwoDigits(date.getSeconds())}`;
+  const month = padTwoDigits(date.getMonth() + 1);
+  const day = `${date.getFullYear()}-${month}-${padTwoDigits(date.getDate())}`;
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(padTwoDigits).join(":");
   return `${day} ${time}:${String(date.getMilliseconds()).padStart(3, "0")}`;
 }
 
