@@ -55,7 +55,9 @@ test("a rival gets rows alongside the engines, with its settings and return coun
     stats: { userBytesRead: Math.round(0.4 * 2 ** 20) },
   });
   expect(own[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });
-  expect(own[2]!.notes).toContain("its settings: Keys: 16 bytes each; Commit: each put by itself");
+  expect(own[2]!.notes).toContain(
+    "reported settings: Keys: 16 bytes each; Commit: each put by itself",
+  );
   expect(result.rows.map(({ incomparable }) => incomparable)).toEqual(
     result.rows.map(() => undefined),
   );
@@ -111,7 +113,9 @@ test("a rival that finds different keys is marked in the table and in the result
   const { out } = await cli(...argv(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
   expect(out).not.toMatch(/^(mock|memory) .*\(not comparable\)/m);
-  expect(out).toMatch(/Not comparable: mock#2 readrandom run 1: it found 20,000 keys, and others/);
+  expect(out).toContain(
+    "Not comparable: mock#2 readrandom run 1: it found 20,000 keys, whereas other stores",
+  );
   const { rows } = await compare(rivals, ...READS);
   const marked = rows.filter(({ incomparable }) => incomparable !== undefined);
   expect(marked.map(({ engine, benchmark }) => `${engine} ${benchmark}`)).toEqual([
@@ -122,7 +126,7 @@ test("a rival that finds different keys is marked in the table and in the result
 describe("a broken rival is reported in one line, with advice", () => {
   test.each([
     ["./nowhere", /--rival "\.\/nowhere" cannot be started \(.*not found\); check its path/],
-    ["echo hello", /printed "hello --version" for --version; a rival answers/],
+    ["echo hello", /printed "hello --version" for --version; a rival must print/],
     ["MOCK nameless", /printed "" for --version/],
   ])("before any benchmark runs: %s", async (command, expected) => {
     const { exit, out, err } = await cli(...argv([command.replace("MOCK", `"${program}"`)]));
@@ -132,10 +136,10 @@ describe("a broken rival is reported in one line, with advice", () => {
   });
 
   test.each([
-    ["dies", /ENGINE_IO: mock ended with code 3: the disk is on fire; /],
+    ["dies", /ENGINE_IO: mock exited with code 3: the disk is on fire; /],
     [
       "silent",
-      /ENGINE_IO: mock ended without a line of fillrandom; it must print one in db_bench's format/,
+      /ENGINE_IO: mock exited without printing a result line for fillrandom; it must print one in/,
     ],
   ])("during a run, while the engines continue: %s", async (mode, expected) => {
     const { exit, out, err } = await cli(...argv([`"${program}" ${mode}`], "--json", ...READS));
@@ -211,7 +215,9 @@ describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH
       expect(run("--nmu=1").stderr, command).toContain("nmu");
       const wrong = run("--num=10", "--benchmarks=mixgraph");
       expect(wrong.status, command).toBe(1);
-      expect(wrong.stderr, command).toContain("has no benchmark mixgraph: leave it out");
+      expect(wrong.stderr, command).toContain(
+        "has no benchmark mixgraph: remove it from --benchmarks",
+      );
     }
   });
 });

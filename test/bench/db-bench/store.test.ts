@@ -130,7 +130,7 @@ describe("a fake db_bench", () => {
     expect(exit).toBe(70);
     expect(namesOf(result)).toContain("db_bench fillseq 1");
     expect(result.partial).toBe(true);
-    expect(err).toMatch(/ENGINE_NO_SPACE: db_bench ended with code 1: get error.*No space left/);
+    expect(err).toMatch(/ENGINE_NO_SPACE: db_bench exited with code 1: get error.*No space left/);
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
@@ -193,7 +193,7 @@ test("a missing db_bench yields one line of notice, no row and exit code 0", asy
     expect(exit).toBe(0);
     expect(namesOf(result)).toEqual(["null fillseq 1"]);
     expect(result.skipped[0]!.engine).toBe("db_bench");
-    const lines = err.split("\n").filter((line) => line.includes("left out"));
+    const lines = err.split("\n").filter((line) => line.includes("skipping"));
     expect(lines).toHaveLength(1);
     expect(lines[0]).toContain("rocksdb-tools");
   } finally {

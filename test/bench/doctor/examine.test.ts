@@ -100,7 +100,7 @@ test("slight noise, a rare stall and a fast disk cache are allowed", async () =>
     },
   });
   expect(poorOf(checks)).toEqual([]);
-  expect(checks.find(({ name }) => name === "disk sync")?.found).toContain("does not wait");
+  expect(checks.find(({ name }) => name === "disk sync")?.found).toContain("ignores syncs");
 });
 
 test("a single core and turbo are rated poor, but do not make the machine unfit", async () => {
@@ -132,8 +132,8 @@ describe("the text report", () => {
     expect(checks.map(isDisqualifying).lastIndexOf(true)).toBe(0);
     const lines = formatDoctorReport(checks).split("\n");
     expect(lines[0]).toMatch(/^POOR {2}free space +0.B free$/);
-    expect(lines[1]).toMatch(/^ +-> make room/);
+    expect(lines[1]).toMatch(/^ +-> free up space/);
     expect(lines[2]).toMatch(/^poor {2}turbo/);
-    expect(lines.at(-2)).toContain("not fit");
+    expect(lines.at(-2)).toContain("not suitable");
   });
 });

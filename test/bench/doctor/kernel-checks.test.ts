@@ -66,7 +66,7 @@ test("lists busy processes grouped by name, and excludes this process", () => {
   expect(check("other processes", busy)).toMatchObject({
     state: "poor",
     found: expect.stringMatching(
-      /^others take 48\.\d % .*: cc1 7\d\.\d %, tmux: a \(b\) c 2\d\.\d %\)$/,
+      /^other processes use 48\.\d % .*: cc1 7\d\.\d %, tmux: a \(b\) c 2\d\.\d %\)$/,
     ),
     cure: expect.stringMatching(/ps -fp 10,7$/),
   });
@@ -102,7 +102,7 @@ test("detects throttling by the CPU quota of a parent cgroup", () => {
   expect(check("CPU quota", { ...QUIET, [file]: "nr_periods 99\nnr_throttled 7\n" })).toEqual({
     name: "CPU quota",
     state: "poor",
-    found: "held back 3 times: 1.50 cores",
+    found: "throttled 3 times: the limit is 1.50 cores",
     cure: "echo max | sudo tee /sys/fs/cgroup/app.slice/cpu.max",
   });
 });
@@ -116,7 +116,7 @@ test("advises lifting a container's CPU quota on its host", () => {
   const after = { ...before, "/sys/fs/cgroup/cpu.stat": "nr_periods 9\nnr_throttled 4\n" };
   expect(check("CPU quota", after, before)).toMatchObject({
     state: "poor",
-    found: expect.stringMatching(/^held back 4 times: 0\.50* cores$/),
+    found: expect.stringMatching(/^throttled 4 times: the limit is 0\.50* cores$/),
     cure: expect.stringContaining("--cpuset-cpus"),
   });
 });
@@ -139,7 +139,7 @@ test("reads the CPU quota from the files of cgroup v1", () => {
 });
 
 test("swap is rated poor when pages move in or out, not when it is merely in use", () => {
-  expect(check("swap", QUIET)?.found).toMatch(/^1\.00.MiB in use, nothing moved$/);
+  expect(check("swap", QUIET)?.found).toMatch(/^1\.00.MiB in use, no swapping$/);
   const moving = { ...QUIET, "/proc/vmstat": "pswpin 35\npswpout 41\n" };
   expect(check("swap", moving)).toMatchObject({ state: "poor", cure: "sudo swapoff -a" });
 });

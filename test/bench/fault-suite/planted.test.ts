@@ -145,8 +145,8 @@ const BUGS: readonly Planted[] = [
     fault: "crash point",
     durability: "os",
     file: "hashlog/hashlog.ts",
-    from: "return this.#reader.value(id, a, b, c);",
-    to: 'if (id === 6) throw new Error("EIO"); return this.#reader.value(id, a, b, c);',
+    from: "return this.#reader.readValue(id, a, b, c);",
+    to: 'if (id === 6) throw new Error("EIO"); return this.#reader.readValue(id, a, b, c);',
   },
   {
     what: "a close that swallows a failed sync",

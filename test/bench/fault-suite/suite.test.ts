@@ -99,7 +99,7 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
     for (const row of rows) {
       expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0 });
       expect(row.note).toBe("the remaining cases were skipped after 3 crashes and hangs");
-      expect(row.example!.what).toContain("case 0: no answer within 0.001 s");
+      expect(row.example!.what).toContain("case 0: no response within 0.001 s");
     }
   });
 
@@ -293,7 +293,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
     );
     const [row] = await hurt(linking, "crash point", 5);
     expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
-    expect(row!.note).toContain("not tried: no recording: link of store/ENGINE");
+    expect(row!.note).toContain("not tried: cannot record system calls: link on store/ENGINE");
   });
 });
 

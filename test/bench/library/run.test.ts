@@ -90,18 +90,12 @@ test("a written report can be read back, and the CLI can rerun its experiment", 
 test.each([
   [
     { workload: "workloada", repaet: 3 },
-    'repaet: unknown setting "repaet"; the nearest match is "repeat"',
+    'repaet: unknown setting "repaet"; did you mean "repeat"?',
   ],
   [{ workload: "workloada", load: { clients: [1, 0] } }, "load.clients[1]: 0 must be at least 1"],
-  [
-    { workload: { name: "workloada", record: 1 } },
-    /^workload\.record: .* nearest match is "records"/,
-  ],
-  [
-    { workload: "workloada", engine: ["lsm", "hashlg"] },
-    /^engine\[1\]: .* nearest match is "hashlog"/,
-  ],
-  [{ workload: "worklaoda" }, /^workload: .* nearest match is "workloada"/],
+  [{ workload: { name: "workloada", record: 1 } }, /^workload\.record: .* did you mean "records"/],
+  [{ workload: "workloada", engine: ["lsm", "hashlg"] }, /^engine\[1\]: .* did you mean "hashlog"/],
+  [{ workload: "worklaoda" }, /^workload: .* did you mean "workloada"/],
   [{ workload: "workloada", parts: { a: { cache: "big" } } }, /^parts\.a\.cache: "big" is not/],
   [{ workload: "workloada", claims: ["lsm p98x < 1 ms"] }, /^claims\[0\]: /],
   [
@@ -122,9 +116,9 @@ test.each([
 });
 
 test.each([
-  [() => run(SPEC, { singal: undefined } as object), 'the nearest match is "signal"'],
+  [() => run(SPEC, { singal: undefined } as object), 'did you mean "signal"?'],
   [() => run(SPEC, { signal: new AbortController() } as object), "must be an AbortSignal"],
-  [() => choose({ enignes: "lsm" } as object), /^enignes: .* the nearest match is "engines"/],
+  [() => choose({ enignes: "lsm" } as object), /^enignes: .* did you mean "engines"/],
   [() => choose({ scanLength: 0, scans: "5%" }, { dir }), /^`scanLength`/],
   [() => choose({ try: "yes" } as object), "try: expected true or false"],
   [() => run(SPEC, { out: "" }), "the option out is empty"],

@@ -60,7 +60,7 @@ test.skipIf(executable === undefined)(
       const seen = await browser.context.newPage();
       await seen.goto(url);
       await seen.locator("#rows tr").waitFor();
-      expect(await seen.locator("#note").textContent()).toBe("1 of 3 runs are over");
+      expect(await seen.locator("#note").textContent()).toBe("1 of 3 runs finished");
       expect(await seen.locator("#current p").textContent()).toContain("500 of 2,000 operations");
       expect(await seen.locator("svg.ring path").count()).toBeGreaterThan(10);
       if (process.env.SHOT !== undefined) await seen.screenshot({ path: process.env.SHOT });

@@ -71,7 +71,9 @@ describe.each<[string, Measure]>([
     ["runs fast", 1.5],
   ])("is invalid with a clock that %s", async (_, speed) => {
     const { invalidReason } = await measureWith(measure, (ns) => speed * ns);
-    expect(invalidReason).toMatch(/^its clock counted .+ while .+ passed on an independent clock$/);
+    expect(invalidReason).toMatch(
+      /^the measurement's clock counted .+ while .+ passed on an independent clock$/,
+    );
   });
 });
 

@@ -7,22 +7,22 @@ async function warningsOf(workload: string): Promise<string[]> {
   return formatPlanSummary(plan, plan.runs, 0).filter((line) => line.startsWith("warning"));
 }
 
-test("the plan names the mix of proportions that do not add up to 1, and the cure", async () => {
+test("warns about proportions that do not add up to 1, with the mix and advice", async () => {
   expect(await warningsOf("{name: workloadb, properties: {readproportion: 0.8}}")).toEqual([
-    "warning: workloadb has 94.12 % reads, 5.88 % updates: its proportions add up to 0.85, and " +
-      "count as weights; set updateproportion: 0.2 as well",
+    "warning: workloadb runs 94.12 % reads, 5.88 % updates: its proportions add up to 0.85 " +
+      "and are treated as weights; set updateproportion: 0.2 as well",
   ]);
   const both = "{readproportion: 2, updateproportion: 1}";
   expect(await warningsOf(`{name: mix, properties: ${both}}`)).toEqual([
-    "warning: mix has 66.67 % reads, 33.33 % updates: its proportions add up to 3, and count as " +
-      "weights; set all of them so that they add up to 1",
+    "warning: mix runs 66.67 % reads, 33.33 % updates: its proportions add up to 3 and are " +
+      "treated as weights; set all of them so that they add up to 1",
   ]);
   expect(await warningsOf("{name: mix, properties: {insertproportion: [0.1, 0.2]}}")).toHaveLength(
     2,
   );
 });
 
-test("it is silent on proportions that add up, and on workloads without them", async () => {
+test("does not warn if the proportions add up, or if the workload has none", async () => {
   const both = "{readproportion: 0.8, updateproportion: 0.2}";
   expect(await warningsOf(`{name: workloadb, properties: ${both}}`)).toEqual([]);
   expect(await warningsOf("[workloada, workloade, queue]")).toEqual([]);

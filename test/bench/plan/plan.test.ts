@@ -9,7 +9,7 @@ const A = "workload: workloada";
 const MIB = 2 ** 20;
 const sweep = ["repeat: 3", A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
 
-test("a file of one line is a run of an engine alone, with every default", async () => {
+test("a one-line file plans one run of a standalone engine, with all defaults", async () => {
   const { runs, leftOut } = await planned(A);
   expect(leftOut).toEqual([]);
   expect(runs).toEqual([
@@ -38,7 +38,7 @@ test("a file of one line is a run of an engine alone, with every default", async
   ]);
 });
 
-test("what is computed has no store, and no other database takes its place", async () => {
+test("a computed run has no store, and cannot be redirected to another database", async () => {
   const file = "placement: {strategy: random-tokens, tokens: [4, 16]}";
   const { runs } = await planned(file);
   expect(runs.map(({ factors }) => factors.tokens).toSorted()).toEqual([16, 4]);
@@ -54,7 +54,7 @@ test("what is computed has no store, and no other database takes its place", asy
   }
 });
 
-test("a limit of memory is for stores that have processes of their own", async () => {
+test("a memory limit applies only to targets that run in their own processes", async () => {
   const { runs } = await planned(A, "target: [engine, process, processes]", "memory: [1MiB, 2MiB]");
   const found = runs.map(({ target, memoryBytes = 0 }) => `${target} ${memoryBytes / MIB}`);
   const apart = ["engine 1", "engine 2", "processes 1", "processes 2"];
@@ -63,7 +63,7 @@ test("a limit of memory is for stores that have processes of their own", async (
   expect(factors).toHaveProperty("memoryBytes");
 });
 
-test("a run has no setting that its target does not know", async () => {
+test("a run omits settings that its target does not support", async () => {
   const { runs } = await planned(
     A,
     "target: [engine, process]",
@@ -72,7 +72,7 @@ test("a run has no setting that its target does not know", async () => {
   const found = runs.map(({ target, waitForCompactions, factors }) => {
     return [target, waitForCompactions, factors.waitForCompactions];
   });
-  expect(new Map(found.map(([target, ...told]) => [target, told]))).toEqual(
+  expect(new Map(found.map(([target, ...values]) => [target, values]))).toEqual(
     new Map([
       ["engine", [true, "true"]],
       ["process", [undefined, "false"]],
@@ -80,7 +80,7 @@ test("a run has no setting that its target does not know", async () => {
   );
 });
 
-test("a trace has its own numbers, which limits and other workloads keep out of", async () => {
+test("a trace sets its own record and operation counts, and no other workload's", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plan-"));
   try {
     const file = path.join(dir, "a.csv");
@@ -102,7 +102,7 @@ test("a trace has its own numbers, which limits and other workloads keep out of"
   }
 });
 
-test("units, levels, centres, loads and faults arrive as the executor takes them", async () => {
+test("converts units, levels, data centres, loads and faults for the executor", async () => {
   const { runs } = await planned(
     "target: sim",
     "workload:",
@@ -150,7 +150,7 @@ test("units, levels, centres, loads and faults arrive as the executor takes them
   });
 });
 
-test("lists are a run for each, and a run says what tells it from the others", async () => {
+test("a list yields one run per value, each labelled with its factors", async () => {
   const { runs } = await planned(...sweep);
   expect(runs.length).toBe(27);
   const factors = new Set(runs.map((run) => JSON.stringify(run.factors)));
@@ -159,12 +159,12 @@ test("lists are a run for each, and a run says what tells it from the others", a
   );
 });
 
-test("runs with other warm-ups are no repeats of each other", async () => {
+test("runs with different warm-ups are not repeats of each other", async () => {
   const { runs } = await planned("workload: {name: workloada, warmup: [0, 100]}");
   expect(runs.map(({ factors }) => factors.warmupOperations).toSorted()).toEqual([0, 100]);
 });
 
-test("settings of an engine take lists too, and what they change is told", async () => {
+test("engine settings accept lists too, and varying ones become factors", async () => {
   const own = "engine: [lsm, {name: lsm, memtableBytes: [1MiB, 4MiB], tiered: true}]";
   const { runs, leftOut } = await planned(A, own, "cache: [4MiB, 32MiB]");
   const told = [...runs].sort((a, b) => a.index - b.index);
@@ -182,7 +182,7 @@ test("settings of an engine take lists too, and what they change is told", async
   expect(leftOut).toEqual([expect.stringContaining("raise cacheBytes or lower memtableBytes")]);
 });
 
-test("what does not fit is left out with a reason where it fits elsewhere", async () => {
+test("an invalid combination is skipped with a reason if other ones are valid", async () => {
   const { runs, leftOut } = await planned(
     A,
     "keyspace: {n: [1, 3]}",
@@ -196,10 +196,10 @@ test("what does not fit is left out with a reason where it fits elsewhere", asyn
     ]),
   );
   expect(runs.length).toBe(3);
-  expect(leftOut).toEqual(["R 2 is over N 1"]);
+  expect(leftOut).toEqual(["R 2 exceeds N 1"]);
 });
 
-test("what comes to the same is run once", async () => {
+test("equivalent combinations run only once", async () => {
   const quorums = "consistency: {r: [1, 2], w: [1, 2]}";
   const votes = ["durability: group", "keyspace: {conflicts: [dvv, linearizable]}", quorums];
   expect((await planned(A, ...votes)).runs.length).toBe(4 + 1);
@@ -207,7 +207,7 @@ test("what comes to the same is run once", async () => {
   expect((await planned("workload: [workloada, workloada]")).runs.length).toBe(1);
 });
 
-test("settings that one has and the other has not tell the two apart", async () => {
+test("a setting that only some entries have becomes a factor", async () => {
   const { runs } = await planned(
     A,
     "load: [{clients: 1}, {rate: 500}, {highest: {p99: 5ms, from: 9}}]",
@@ -221,7 +221,7 @@ test("settings that one has and the other has not tell the two apart", async () 
   expect(runs.find(({ search }) => search !== undefined)!.offer).toMatchObject({ ratePerSec: 9 });
 });
 
-test("each repeat runs every setting once, in an order of its own", async () => {
+test("each repeat runs every setting once, in a different order", async () => {
   const { runs } = await planned(...sweep);
   const rounds = [0, 9, 18].map((from) => runs.slice(from, from + 9));
   rounds.forEach((round, i) => {
@@ -233,7 +233,7 @@ test("each repeat runs every setting once, in an order of its own", async () => 
   expect([...runs].map(({ index }) => index).sort((a, b) => a - b)).toEqual([...Array(27).keys()]);
 });
 
-test("the seed of the file decides order and seeds, and every run has its own", async () => {
+test("the file's seed determines the order of the runs and a distinct seed for each", async () => {
   const { runs } = await planned("seed: 5", ...sweep);
   expect((await planned("seed: 5", ...sweep)).runs).toEqual(runs);
   expect(new Set(runs.map(({ seed }) => seed)).size).toBe(27);
@@ -242,7 +242,7 @@ test("the seed of the file decides order and seeds, and every run has its own", 
   expect(others.map(({ seed }) => seed)).not.toEqual(runs.map(({ seed }) => seed));
 });
 
-test("parts are experiments of their own in one plan, and take what is said outside", async () => {
+test("parts are separate experiments in one plan, and inherit top-level settings", async () => {
   const { runs } = await planned(
     A,
     "repeat: 2",
@@ -261,7 +261,7 @@ test("parts are experiments of their own in one plan, and take what is said outs
   ]);
 });
 
-test("a run over data centres is planned as the journals that there are have it", async () => {
+test("a run across data centres is serialised as in existing journals", async () => {
   const plan = await planned(
     "target: sim",
     "engine: memory",
@@ -270,7 +270,8 @@ test("a run over data centres is planned as the journals that there are have it"
     "consistency: LOCAL_QUORUM",
     "workload: {name: write-read, records: 300, operations: 2k, value: 100}",
   );
-  // As it was written before clients sat in every data centre: an old folder goes on.
+  // This is how the run was stored before clients were placed in every data centre. It must not
+  // change, so that an old output directory can be resumed.
   const run =
     '{"index":0,"repeat":1,"seed":353284259,"target":"sim","engine":"memory","engineSettings":{},' +
     '"durability":"os","cacheBytes":33554432,"cluster":{"nodes":{"eu":3,"us":3},' +
@@ -282,14 +283,14 @@ test("a run over data centres is planned as the journals that there are have it"
   expect(plan.runs.map((each) => JSON.stringify(each))).toEqual([run]);
 });
 
-test("equal entries with two names are two runs", async () => {
+test("identical entries with different names are separate runs", async () => {
   const stores = await planned(A, "store: [{start: redis, as: one}, {start: redis, as: other}]");
   expect(stores.runs.map(({ as }) => as).toSorted()).toEqual(["one", "other"]);
   const loads = await planned(A, "load: [{as: one, clients: 2}, {as: other, clients: 2}]");
   expect(loads.runs.map(({ factors }) => factors.load).toSorted()).toEqual(["one", "other"]);
 });
 
-test("a name stands for what its entry sets, unless others of its group have none", async () => {
+test("an entry's name replaces its settings as a factor, unless that is ambiguous", async () => {
   const factorsWith = async (load: string) => {
     const { runs } = await planned(A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
     return new Set(runs.flatMap(({ factors }) => Object.keys(factors)));

@@ -1,4 +1,5 @@
-// Experiments as texts, planned for engines that can do everything, or so much as a test says.
+// Plans an experiment from lines of YAML, for engines with fixed capabilities: all of them, except
+// that `lmdb` and `null` are missing some.
 
 import os from "node:os";
 import { planRuns } from "../../../bench/plan/plan.ts";

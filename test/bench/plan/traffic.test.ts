@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { buildTraffic } from "../../../bench/plan/traffic.ts";
 
-test("what is left goes to updates beside reads, and to reads beside the rest", () => {
+test("the remainder becomes updates if reads are given, and reads otherwise", () => {
   expect(buildTraffic({ percent: { reads: 80 } }).text).toBe("80 % reads, 20 % updates");
   expect(buildTraffic({ percent: { updates: 30 } }).text).toBe("70 % reads, 30 % updates");
   expect(buildTraffic({ percent: { scans: 10 } }).text).toBe("90 % reads, 10 % scans");
@@ -12,7 +12,7 @@ test("what is left goes to updates beside reads, and to reads beside the rest", 
   });
 });
 
-test("--like gives the shares of a core workload, and others can change it", () => {
+test("--like uses the proportions of a core workload, which other flags override", () => {
   expect(buildTraffic({ percent: {}, like: "workloadd" })).toMatchObject({
     text: "95 % reads, 5 % inserts",
     properties: { requestdistribution: "latest", insertproportion: "5" },
@@ -24,12 +24,12 @@ test("--like gives the shares of a core workload, and others can change it", () 
   expect(changed.text).toBe("90 % reads, 10 % updates");
 });
 
-test("shares that do not add up, and deletes without inserts, are refused with a cure", () => {
+test("rejects percentages that do not add up, and deletes without inserts", () => {
   expect(() => buildTraffic({ percent: { reads: 80, updates: 30 } })).toThrow(
-    "--reads 80% --updates 30% add up to 110 %, not to 100 %",
+    "--reads 80% --updates 30% must add up to 100 %, got 110 %",
   );
-  expect(() => buildTraffic({ percent: { reads: 50, updates: 30 } })).toThrow("80 %, not to 100 %");
+  expect(() => buildTraffic({ percent: { reads: 50, updates: 30 } })).toThrow("100 %, got 80 %");
   expect(() => buildTraffic({ percent: { reads: 90, deletes: 10 } })).toThrow(
-    "give at least --inserts 10%",
+    "use at least --inserts 10%",
   );
 });

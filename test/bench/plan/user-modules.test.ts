@@ -10,7 +10,7 @@ import { computeSha256 } from "../../../bench/system/package-info.ts";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-modules-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-/** Writes the files to a new folder, and returns the path of the first. */
+/** Writes the files to a new directory, and returns the path of the first file. */
 function write(files: Readonly<Record<string, string>>): string {
   const dir = fs.mkdtempSync(path.join(root, "files-"));
   for (const [name, text] of Object.entries(files)) {
@@ -43,7 +43,7 @@ test.each([
   expect(listImports(entry)).toEqual(imported === undefined ? [] : [imported]);
 });
 
-test("imports are followed through parent folders and cycles, and nothing is executed", () => {
+test("follows imports through parent directories and cycles without executing them", () => {
   const entry = write({
     "src/mine.mjs": 'import "../lib/a.mjs"; throw new Error("executed");',
     "lib/a.mjs": 'import "./b.mjs"; import "../src/mine.mjs";',
@@ -55,7 +55,7 @@ test("imports are followed through parent folders and cycles, and nothing is exe
   expect(relative.filter((each) => path.isAbsolute(each.path))).toEqual([]);
 });
 
-test("the imports of a symbolic link are those beside its target", () => {
+test("the imports of a symbolic link are resolved relative to its target", () => {
   const target = write({ "mine.mjs": 'import "./a.mjs"; import "./self/mine.mjs";', "a.mjs": "1" });
   fs.symlinkSync(".", path.join(target, "../self"));
   const link = path.join(root, "link.mjs");
@@ -63,12 +63,12 @@ test("the imports of a symbolic link are those beside its target", () => {
   expect(readModule(link)[1]).toMatchObject({ path: path.join(root, "a.mjs"), code: "1" });
 });
 
-test("a module without imports has the hash that earlier journals have for it", () => {
+test("a module without imports has the same hash as in earlier journals", () => {
   const engine = write({ "mine.mjs": "export {};" });
   expect(hashCode([{ engine }])).toEqual([{ path: engine, sha256: computeSha256("export {};") }]);
 });
 
-test("the adapter of a database is code of its runs", () => {
+test("a store adapter and its imports are hashed as code of its runs", () => {
   const adapter = write({ "adapter.mjs": 'import "./a.mjs";', "a.mjs": "1" });
   const run = {
     engine: "lsm",

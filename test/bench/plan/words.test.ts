@@ -1,4 +1,5 @@
-// What YAML makes of words in an experiment: a number, nothing, or the settings of another group.
+// Tests YAML features in experiment files: plain scalars that look like a number or null, and merge
+// keys.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -15,17 +16,17 @@ test.each([
   ["title: 1.10", "1.10"],
   ["title: null", "null"],
   ["title: '007'", "007"],
-])("%s is a text", (line, title) => {
+])("%s is read as a string", (line, title) => {
   expect(parseExperiment(`${A}\n${line}`).title).toBe(title);
 });
 
-test("the engine null is no missing value", async () => {
+test("the engine name null is not treated as a missing value", async () => {
   const { runs } = await planned(A, "engine: [memory, null]");
   expect(runs.map(({ engine }) => engine).sort()).toEqual(["memory", "null"]);
   expect((await planned(A, "engine: {name: null}")).runs[0]!.engine).toBe("null");
 });
 
-test("an empty value stays a mistake", async () => {
+test("an empty value is still an error", async () => {
   await expect(planned(A, "engine:")).rejects.toThrow("2:8: expected");
 });
 
@@ -35,7 +36,7 @@ const MERGED = [
   "  b: {<<: *a, engine: hashlog}",
 ];
 
-test("<< takes over the settings of another group", async () => {
+test("<< merges in the settings of another mapping", async () => {
   const { runs } = await planned(...MERGED);
   expect(runs.map(({ engine, workload }) => [engine, workload.records]).sort()).toEqual([
     ["hashlog", 5],
@@ -43,21 +44,21 @@ test("<< takes over the settings of another group", async () => {
   ]);
 });
 
-test("mistakes in settings that << takes over are found where they stand", async () => {
+test("mistakes in settings that << merges in are reported where they are written", async () => {
   const cluster = "  c: {<<: [*a, {cluster: {nodes: 3}}], engine: hashlog}";
   await expect(planned(...MERGED, cluster)).rejects.toThrow("4:17: cluster has no effect here");
-  await expect(planned(A, "<<: 5")).rejects.toThrow("no YAML: Merge sources must be maps");
+  await expect(planned(A, "<<: 5")).rejects.toThrow("invalid YAML: Merge sources must be maps");
 });
 
-test("the flags of choose in a file are read as on the command line", async () => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-words-"));
+test("the flags of choose are parsed in a file as on the command line", async () => {
+  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-yaml-"));
   const file = path.join(dir, "choose.yaml");
   try {
     fs.writeFileSync(file, "choose:\n  reads: 80%\n  clients: 10.000\n");
     const { exit, err } = await cli("choose", file);
     expect({ exit, err }).toEqual({
       exit: 64,
-      err: expect.stringContaining('--clients "10.000" can mean 10 or 10000'),
+      err: expect.stringContaining('--clients "10.000" could mean 10 or 10000'),
     });
   } finally {
     fs.rmSync(dir, { recursive: true });

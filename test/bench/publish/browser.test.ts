@@ -8,7 +8,7 @@ import { TestSite } from "./results.ts";
 const CHROMIUM = findChromium();
 
 test.skipIf(CHROMIUM === undefined)(
-  "Chromium: filters are in the address; a phone fits",
+  "Chromium: filters are kept in the URL, and every page fits a phone screen",
   async () => {
     const site = new TestSite(newDir());
     await site.add({ day: 1 }, "--by", "x".repeat(80));

@@ -33,7 +33,7 @@ const CHOICE = {
 const WRITTEN = { userBytesWritten: 100, bytesWritten: { log: 200, table: 100 } };
 const PAIR: OrderedPair = { faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [90, 110] };
 
-/** A result of `choose` that is sound but for these fields. */
+/** Creates a result of `choose` that is valid, except for the effect of the given fields. */
 function chosen(over: Partial<Choice>): Result {
   const rows = Object.entries({ lsm: 200_018, lmdb: 100_009 }).map(([engine, opsPerSec]) => {
     return { engine, opsPerSec };
@@ -48,19 +48,21 @@ function chosen(over: Partial<Choice>): Result {
   return { ...SOUND, choices: { workloada: choice } };
 }
 
-test("a sound choice is accepted; of settings only a proved one has a leader", async () => {
+test("accepts a valid choice, and ranks tuned settings only if they were confirmed", async () => {
   const site = new TestSite(newDir());
   await site.add({ day: 1, over: { choices: chosen({}).choices } });
-  expect(site.text("index.html")).toContain("lsm ahead of lmdb sure: 2.00 x lmdb (1.90 to 2.10)");
+  expect(site.text("index.html")).toContain(
+    "lsm ahead of lmdb high confidence: 2.00 x lmdb (1.90 to 2.10)",
+  );
   const answer = { text: "The defaults are as good.", about: [], others: [], proved: [] };
   await site.add({ day: 2, cpuModel: "Other", over: { choices: chosen({}).choices, answer } });
-  expect(site.text("index.html")).toMatch(/Slow CPU.* sure: .*Other.* not ranked/);
+  expect(site.text("index.html")).toMatch(/Slow CPU.* high confidence: .*Other.* not ranked/);
 });
 
 test.each([
   ["db_bench", "fillsync"],
   ["ycsb", "workloadf"],
-])("real rows of %s %s are sound", async (suite, benchmark) => {
+])("real rows of %s %s pass the check", async (suite, benchmark) => {
   const dir = newDir();
   const words = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
   await cli("engines", "--engines", "hashlog", ...words, "--out", dir);
@@ -73,28 +75,28 @@ test.each<[string, unknown]>([
   ["succeeded, but", withRow(() => ({ errors: 1 }))],
   ["ns in its histogram", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, p50: 9 } }))],
   ["unequal settings: lsm, workloada, run 2 has cache 1", withRow(() => ({ cacheBytes: 2 ** 30 }))],
-  ["durability memory, not os", withRow(() => ({ durability: "memory" }))],
-  ["by its rows the verdict is: fails", { ...SOUND, claims: [CLAIM] }],
+  ["durability memory, but os was requested", withRow(() => ({ durability: "memory" }))],
+  ['but its rows give "fails"', { ...SOUND, claims: [CLAIM] }],
   ["but its rows give 0.5", { ...SOUND, claims: [{ ...CLAIM, measured: 2 }] }],
   [
-    "the answer for workloada: lmdb has 300000",
+    "the recommendation for workloada: lmdb is listed with 300000",
     { ...SOUND, choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } } },
   ],
-  ["it is lmdb, but lsm by its rows", chosen({ answer: { engines: ["lmdb"], text: "" } })],
-  ["is surer than its rows allow", chosen({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] })],
+  ["it names lmdb, but its rows give lsm", chosen({ answer: { engines: ["lmdb"], text: "" } })],
+  ["is narrower than its rows allow", chosen({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] })],
   ["that lmdb is faster", chosen({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] })],
   ["are equally fast", chosen({ pairs: [], equal: [["lsm", "lmdb"]] })],
-  ["it has 0 of the 1 pairs", chosen({ pairs: [] })],
+  ["it compares 0 pairs of stores, expected 1", chosen({ pairs: [] })],
   ["mean is 9 ns", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, mean: 9 } }))],
-  ["by its bytes", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
-  ["how many succeeded", withRow(() => ({ succeeded: undefined }))],
-  ["stands twice", { ...SOUND, rows: [...SOUND.rows, SOUND.rows[0]] }],
-  ["undecided, but by its rows", { ...SOUND, claims: [{ ...CLAIM, verdict: "undecided" }] }],
-  ["measures no store", { ...SOUND, kind: "sim" }],
+  ["but the byte counts give", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
+  ["is missing the number of successful operations", withRow(() => ({ succeeded: undefined }))],
+  ["appears twice", { ...SOUND, rows: [...SOUND.rows, SOUND.rows[0]] }],
+  ['"undecided", but its rows give', { ...SOUND, claims: [{ ...CLAIM, verdict: "undecided" }] }],
+  ["not a measurement of a store", { ...SOUND, kind: "sim" }],
   ["it has schemaVersion 7", { ...SOUND, schemaVersion: 7 }],
   ["rows[1].run", withRow(() => ({ run: 0 }))],
   ["it has no rows", { ...SOUND, rows: [] }],
-])("refused by name: %s", async (cause, document) => {
+])("rejects an inconsistent result with the cause: %s", async (cause, document) => {
   const site = new TestSite(newDir());
   const file = site.save(document);
   const { exit, out } = await cli("publish", "--check", file);
@@ -104,15 +106,15 @@ test.each<[string, unknown]>([
   expect(fs.existsSync(site.dir)).toBe(false);
 });
 
-test("whichever number of a contribution is changed, it is not sound", async () => {
+test("detects a change to any number in a contribution", async () => {
   const site = new TestSite(newDir());
   const name = `data/${await site.add({ day: 1 }, "--by", "Ada")}.json`;
   const [file, text] = [path.join(site.dir, name), site.read(name)];
   expect(await site.run("--check")).toMatchObject({
     exit: 0,
-    out: `${file}: sound; CI may repeat it\n`,
+    out: `${file}: sound; CI may rerun it\n`,
   });
-  // Line ends and indentation are no change.
+  // Line endings and indentation do not count as a change.
   fs.writeFileSync(file, JSON.stringify(JSON.parse(text), null, 2).replaceAll("\n", "\r\n"));
   expect(checkContribution(file, undefined).isSound).toBe(true);
   const numbers = [...text.matchAll(/\d+/g)];
@@ -126,7 +128,7 @@ test("whichever number of a contribution is changed, it is not sound", async () 
   expect(await site.run()).toMatchObject({ exit: 1, err: expect.stringContaining(file) });
 });
 
-test("what a sound result lacks is said; code is not kept, and not repeated", async () => {
+test("lists what a valid result is missing; its code is neither stored nor rerun", async () => {
   const site = new TestSite(newDir());
   const modules = [{ path: "./mine.ts", sha256: "00", code: "the code itself" }];
   const address = await site.add({ day: 1, over: { modules, rows: SOUND.rows.slice(0, 2) } });
@@ -145,7 +147,7 @@ test("what a sound result lacks is said; code is not kept, and not repeated", as
   ]);
 });
 
-test("a real result is sound, and its file on the site runs again as a repeat of it", async () => {
+test("a real result is valid, and rerunning its published file counts as a repeat", async () => {
   const dir = newDir();
   const site = new TestSite(dir);
   const [first, second] = [path.join(dir, "first"), path.join(dir, "second")];

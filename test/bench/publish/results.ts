@@ -1,4 +1,5 @@
-// Made-up results for a site, and what tests do with one.
+// Generated results for a results site, and a wrapper for publishing and reading such a site in
+// tests.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -8,9 +9,9 @@ import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { cli } from "../cli/run-cli.ts";
 
 export interface Measured {
-  /** The day of January 2026. */
+  /** The day of the month, in January 2026. */
   readonly day: number;
-  /** Thousands of operations per second by engine. */
+  /** Thousands of operations per second, by engine. */
   readonly rates?: Readonly<Record<string, number>>;
   readonly version?: string;
   readonly cpuModel?: string;
@@ -20,7 +21,7 @@ export interface Measured {
 
 const ROW = makeRow({ intervals: 2 });
 
-/** Three runs of each engine, which differ by 1 %. */
+/** Creates a result with three runs per engine, whose rates differ by 1 %. */
 export function resultOf(measured: Measured): Result {
   const { day, rates = { lsm: 200, lmdb: 100 }, version = "1.0.0", over } = measured;
   const { cpuModel = "Slow CPU", benchmark = "workloada" } = measured;
@@ -42,7 +43,10 @@ export function resultOf(measured: Measured): Result {
   return { ...result, environment, experiment: { engines: { repeat: "3" } }, ...over };
 }
 
-/** A site in this folder, and the results beside it. */
+/**
+ * A site in a subdirectory of the given temp directory, which also holds the result files to
+ * publish.
+ */
 export class TestSite {
   readonly dir: string;
   readonly #room: string;
@@ -63,7 +67,7 @@ export class TestSite {
     return cli("publish", "--to", this.dir, ...words);
   }
 
-  /** Returns its address. */
+  /** Publishes a generated result, and returns its address on the site. */
   async add(measured: Measured, ...flags: string[]): Promise<string> {
     const result = resultOf(measured);
     const { exit, err } = await this.run(this.save(result), ...flags);
@@ -75,7 +79,7 @@ export class TestSite {
     return fs.readFileSync(path.join(this.dir, name), "utf8");
   }
 
-  /** A page without its markup. */
+  /** Returns the text of a page without its markup. */
   text(name: string): string {
     return this.read(name)
       .replaceAll(/<\/?(?:td|th|small|p|li)\b[^>]*>/g, " ")
@@ -83,7 +87,7 @@ export class TestSite {
       .replaceAll(/\s+/g, " ");
   }
 
-  /** The text of each file by its path, but for what only saves time. */
+  /** Returns the contents of each file by path, except for the build cache `.built.json`. */
   files(): Record<string, string> {
     const found = fs.readdirSync(this.dir, { recursive: true, withFileTypes: true });
     const files = found.filter((each) => each.isFile() && each.name !== ".built.json");

@@ -5,7 +5,7 @@ import { METHOD_VERSION } from "../../../reports/analysis/compare.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
 import { makeRow } from "../../reports/fixture.ts";
 
-/** The pooled variance of method 1 hides how much `wild` varies. */
+/** With these rates, the pooled variance of method version 1 hides how much `wild` varies. */
 const RATES = {
   wild: [1150, 1500, 1200, 1450],
   b: [1000, 1010, 1000, 990],
@@ -22,7 +22,7 @@ const RECORDS = Object.entries(RATES).map(([engine, rates]) => ({
 const ROWS = RECORDS.flatMap(({ starts }) => starts.map(({ rows }) => rows.get("mix")!));
 const CURRENT = buildChoice(RECORDS, { workload: "mix" });
 
-/** What the last release without `method` made of these rates. */
+/** The choice that the last release without the `method` field produced from these rates. */
 const OLD: Choice = {
   answer: { engines: ["wild"], text: "" },
   rows: CURRENT.rows,
@@ -43,25 +43,29 @@ function check(choice: Choice, rows = ROWS): string {
   return findChoiceContradictions("mix", choice, rows).join("\n");
 }
 
-test("a choice is checked by its own method", () => {
+test("a choice is checked by the method version that produced it", () => {
   expect(CURRENT.undecided).toContainEqual(["wild", "b"]);
   expect([check(OLD), check(CURRENT)]).toEqual(["", ""]);
   expect(check({ ...OLD, method: 2 })).toContain("do not show that wild is faster than b");
 });
 
-test("a choice of a later method is refused, with the fix", () => {
+test("a choice from a later method version is rejected, with advice to update", () => {
   const method = METHOD_VERSION + 1;
-  expect(check({ ...CURRENT, method })).toMatch(`method ${method}, and this release knows those`);
+  expect(check({ ...CURRENT, method })).toMatch(
+    `method version ${method}, but this release supports versions up to`,
+  );
   expect(check({ ...CURRENT, method })).toContain("update ringbench");
 });
 
 test("the ratio of an inconclusive pair must follow from the rows", () => {
   const inconclusive = CURRENT.inconclusive!.map((pair) => ({ ...pair, ratio: 9 }));
-  expect(check({ ...CURRENT, inconclusive })).toContain("wild is 9 times b, but 1.32 by the rows");
+  expect(check({ ...CURRENT, inconclusive })).toContain(
+    "wild is listed as 9 times as fast as b, but the rows give 1.32",
+  );
 });
 
 test("since method 2, a choice may not rank an engine with unusable rows", () => {
   const rows = ROWS.with(0, { ...ROWS[0]!, incomparable: "it found no key" });
-  expect(check(CURRENT, rows)).toContain("wild is ranked, but its rows may not be used");
+  expect(check(CURRENT, rows)).toContain("wild is ranked, but its rows cannot be used");
   expect(check(OLD, rows)).toBe("");
 });

@@ -6,14 +6,14 @@ import { findClaimContradictions } from "../../../bench/publish/validate-claims.
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
-/** One seed of two simulated entries, with two sizes of values. */
+/** One simulated run for each of two entries and two value sizes. */
 const ROWS = [10, 20].flatMap((valueBytes) => {
   return Object.entries({ one: 1000 + valueBytes, two: 1000 }).map(([engine, opsPerSec]) => {
     return { ...makeRow(), engine, opsPerSec, target: "sim", factors: { valueBytes } };
   });
 });
 
-/** Verdicts of version 1 that the current method does not give. */
+/** Verdicts from method version 1 that the current method does not produce. */
 const EARLIER: EvaluatedClaim[] = [
   { claim: "errors > 0", verdict: "holds", measured: 0, interval: [0, 0], unit: "count" },
   { claim: "one opsPerSec > two", verdict: "holds", measured: 1.02, unit: "times" },
@@ -23,47 +23,47 @@ function findProblems(claims: EvaluatedClaim[]): string[] {
   return findClaimContradictions(makeResult(ROWS, { claims }));
 }
 
-test("a verdict is checked by the version of the method that gave it", () => {
+test("a verdict is checked by the method version that produced it", () => {
   expect(findProblems(EARLIER)).toEqual([]);
   expect(findProblems(EARLIER.map((claim) => ({ ...claim, method: 2 })))).toEqual([
-    'the claim "errors > 0" holds, but by its rows the verdict is: fails',
-    'the claim "one opsPerSec > two" holds, but by its rows the verdict is: undecided',
+    'the claim "errors > 0" has the verdict "holds", but its rows give "fails"',
+    'the claim "one opsPerSec > two" has the verdict "holds", but its rows give "undecided"',
   ]);
   expect(findProblems(evaluateClaims(EARLIER, groupIntoCells(ROWS)))).toEqual([]);
 });
 
-test("a verdict that its own method does not give is refused", () => {
+test("a verdict that its own method version does not produce is rejected", () => {
   expect(findProblems([{ ...EARLIER[1]!, claim: "one opsPerSec < two" }])).toEqual([
-    'the claim "one opsPerSec < two" holds, but by its rows the verdict is: fails',
+    'the claim "one opsPerSec < two" has the verdict "holds", but its rows give "fails"',
   ]);
   expect(findProblems([{ ...EARLIER[1]!, measured: 1.5 }])).toEqual([
-    'the claim "one opsPerSec > two" has measured 1.5, but its rows give 1.01',
+    'the claim "one opsPerSec > two" has the measured value 1.5, but its rows give 1.01',
   ]);
   expect(findProblems([{ ...EARLIER[0]!, method: 99 }])).toEqual([
     "its claims were evaluated by a newer method (99): update ringbench",
   ]);
 });
 
-test("reports and sites show the current verdicts of an earlier result, and say so", () => {
+test("reports and sites re-evaluate an earlier result, and warn about changes", () => {
   const { claims } = updateClaims(makeResult(ROWS, { claims: EARLIER }));
-  const warning = 'the earlier method that is stored in the result said "holds"';
+  const warning = 'the stored verdict, from an earlier method, was "holds"';
   expect(claims).toMatchObject([
     { verdict: "fails", warning },
     { verdict: "undecided", warning },
   ]);
 });
 
-test("a verdict from unusable rows is refused", () => {
+test("a verdict from unusable rows is rejected", () => {
   const rows = ROWS.map((row) => ({ ...row, incomparable: "it found no key" }));
   const claims = [{ ...EARLIER[1]!, method: 2 }];
   expect(findClaimContradictions(makeResult(rows, { claims }))).toEqual([
-    expect.stringContaining("holds, but its rows cannot be used: not comparable"),
+    expect.stringContaining('"holds", but its rows cannot be used: not comparable'),
   ]);
 });
 
-test("a claim that the rows cannot evaluate does not shield the others", () => {
-  const claims = [EARLIER[0]!, { ...EARLIER[1]!, claim: "nobody opsPerSec > two" }];
+test("a claim that cannot be evaluated does not stop the others from being checked", () => {
+  const claims = [EARLIER[0]!, { ...EARLIER[1]!, claim: "missing opsPerSec > two" }];
   expect(findProblems(claims.map((claim) => ({ ...claim, method: 2 })))).toEqual([
-    'the claim "errors > 0" holds, but by its rows the verdict is: fails',
+    'the claim "errors > 0" has the verdict "holds", but its rows give "fails"',
   ]);
 });

@@ -70,14 +70,15 @@ test("recommends the fastest engine, and states its lead", () => {
     SUBJECT,
   );
   const text = expect.stringMatching(
-    /^Recommended: fast: 200 operations\/s\. fast was 2\.00 times as fast as slow \(1\.9\d to 2\.0\d\)\.$/,
+    "^Recommended: fast \\(200 operations/s\\)\\. " +
+      "fast was 2\\.00 times as fast as slow \\(1\\.9\\d to 2\\.0\\d\\)\\.$",
   );
   expect(answer).toEqual({ engines: ["fast"], text });
   expect(pairs).toHaveLength(1);
 });
 
 test("a single engine is not recommended, since nothing was compared", () => {
-  const text = "slow did 100 operations/s. No other engine was measured.";
+  const text = "slow reached 100 operations/s. No other engine was measured.";
   expect(buildChoice([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
 });
 
@@ -93,7 +94,10 @@ test("if another engine may be as fast, the leader is named but not recommended"
   const wishes = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
   expect(buildChoice(all, { ...SUBJECT, wishes }).answer.text).toMatch(
-    /^wild led among the engines that meet the limits, with 203 operations\/s, but shaky may be as fast: /,
+    new RegExp(
+      "^wild led among the engines that meet the limits, with 203 operations/s, " +
+        "but shaky may be as fast: ",
+    ),
   );
   expect(answer.text).toMatch(/ wild was 203 times as fast as last \([\d.]+ to [\d.]+\)\.$/);
 });
@@ -104,14 +108,14 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
   const text = formatChoice(choice);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
-  expect(text).toMatch(/^safe \(group\): slower than slow; works at durability group/m);
+  expect(text).toMatch(/^safe \(group\): slower than slow; runs at durability group/m);
   const ahead = buildChoice(
     [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
     SUBJECT,
   );
   expect(ahead.answer).toEqual({
     engines: ["safe"],
-    text: "Recommended: safe (group): 200 operations/s.",
+    text: "Recommended: safe (group) (200 operations/s).",
   });
   expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
 });
@@ -120,7 +124,7 @@ test("a significant lead of 5 % wins, even if its interval reaches into the marg
   const ahead = createRecord("ahead", [107, 109, 108, 107]);
   const choice = buildChoice([SLOW, ahead], SUBJECT);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
-  expect(choice.answer.text).toMatch(/^Recommended: ahead: 108 operations\/s\. /);
+  expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
   // A choice stored by an older method version describes such a lead as doubtful, so the rivals
   // found for it must agree with that text.
   expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
@@ -134,7 +138,7 @@ test("an inconclusive pair has its ratio, and the trials and seconds needed to d
     undecided: [["slow", "near"]],
     inconclusive: [{ ahead: "near", behind: "slow", ratio: expect.closeTo(1.112, 2) }],
   });
-  const needed = "about 8 starts of each would decide (--seconds 60).";
+  const needed = "about 8 trials of each would decide (--seconds 60).";
   expect(choice.answer.text).toContain(`but slow may be as fast: ${needed}`);
   expect(summariseChoices(new Map(Object.entries({ a: choice, b: choice })))).toContain(needed);
   expect(formatChoice(choice)).toMatch(
@@ -185,7 +189,7 @@ test("the recommended engine meets the user's limits", () => {
   const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, wishes });
   expect(answer).toEqual({
     engines: ["slow"],
-    text: "Recommended: slow: 100 operations/s. slow meets reopen < 1 s and operations < 150.",
+    text: "Recommended: slow (100 operations/s). slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
   const both = buildChoice(twins, { ...SUBJECT, wishes }).answer.text;
@@ -207,7 +211,7 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
   expect(open.answer).toEqual({
     engines: [],
     text: expect.stringMatching(
-      /^Undecided: shaky may keep operations > 150, or may not: about \d+ starts of each/,
+      /^Inconclusive: shaky may or may not meet operations > 150: about \d+ trials of each/,
     ),
   });
   expect(isConclusive(open)).toBe(false);
@@ -231,7 +235,7 @@ test("a limit on an unmeasured metric does not call for a longer run", () => {
   const wishes = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
   const choice = buildChoice([SLOW], { ...SUBJECT, wishes });
   expect(choice.answer.text).toMatch(
-    /^Undecided: slow may .*: this traffic does not produce the metric/,
+    /^Inconclusive: slow may .*: this traffic does not produce the metric/,
   );
   expect(isConclusive(choice)).toBe(true);
 });

@@ -7,14 +7,17 @@ function order(rates: ReadonlyMap<string, number[]>, errorRate: number) {
   return orderSamples(new Map(byStart), errorRate);
 }
 
-/** A normal draw, as the sum of twelve uniform ones. */
+/** Draws an approximately normal value, as the sum of twelve uniform values. */
 function normal(random: Random): number {
   let sum = -6;
   for (let i = 0; i < 12; i++) sum += random.nextDouble();
   return sum;
 }
 
-/** Rates of engines on a machine whose speed changes by a factor of two; starts differ by 3 %. */
+/**
+ * Simulates the rates of engines on a machine whose speed varies by a factor of two. Each trial
+ * adds noise of 3 %.
+ */
 function samplesOf(factors: Record<string, number>, starts: number, seed: number) {
   const random = new Random(seed);
   const machine = Array.from({ length: starts }, () => 1 + random.nextDouble());
@@ -28,20 +31,20 @@ function samplesOf(factors: Record<string, number>, starts: number, seed: number
 
 const TRIALS = Array.from({ length: 1000 }, (_, seed) => seed);
 
-test("the same engine twice is ordered in at most one of a hundred trials", () => {
+test("two identical engines are ordered in at most 1 % of simulations", () => {
   const wrong = TRIALS.filter((seed) => {
     return order(samplesOf({ a: 1, "a#2": 1 }, 4, seed), 0.01).pairs.length > 0;
   });
   expect(wrong.length).toBeLessThanOrEqual(10);
 });
 
-test("seven equal engines: at most one trial of a hundred orders any pair", () => {
+test("any pair of seven equal engines is ordered in at most 1 % of simulations", () => {
   const names = Object.fromEntries([..."abcdefg"].map((name) => [name, 1]));
   const wrong = TRIALS.filter((seed) => order(samplesOf(names, 4, seed), 0.01).pairs.length > 0);
   expect(wrong.length).toBeLessThanOrEqual(10);
 });
 
-test("one engine that varies five times as much makes no more false winners", () => {
+test("an engine with five times the noise causes no additional false winners", () => {
   const wrong = TRIALS.filter((seed) => {
     const random = new Random(seed);
     const rates = [..."abcdefg"].map((name) => {
@@ -53,7 +56,7 @@ test("one engine that varies five times as much makes no more false winners", ()
   expect(wrong.length, `seeds ${wrong}`).toBeLessThanOrEqual(10);
 });
 
-test("ten percent are found in nine trials of ten, with ten starts", () => {
+test("ten trials detect a 10 % difference in at least 90 % of simulations", () => {
   const found = TRIALS.filter((seed) => {
     const { pairs } = order(samplesOf({ a: 1.1, b: 1 }, 10, seed), 0.01);
     return pairs[0]?.faster === "a";
@@ -61,7 +64,7 @@ test("ten percent are found in nine trials of ten, with ten starts", () => {
   expect(found.length).toBeGreaterThanOrEqual(900);
 });
 
-test("a difference that is known and small is equal; one that is unknown is undecided", () => {
+test("a provably small difference is equal, and an uncertain one is undecided", () => {
   const near = new Map([
     ["a", [100, 101, 100, 101]],
     ["b", [101, 102, 101, 102]],
@@ -85,7 +88,7 @@ test("a difference that is known and small is equal; one that is unknown is unde
   expect(order(wide, 0.01)).toMatchObject({ pairs: [], equal: [], undecided: [["a", "b"]] });
 });
 
-test("one engine alone has no pairs", () => {
+test("a single engine has no pairs", () => {
   expect(order(new Map([["a", [1, 2]]]), 0.01)).toMatchObject({
     pairs: [],
     equal: [],

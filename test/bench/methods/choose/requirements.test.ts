@@ -10,7 +10,7 @@ import { makeRow } from "../../../reports/fixture.ts";
 const MIB = 2 ** 20;
 const ROW = makeRow({ intervals: 2, operations: ["READ"], medianNs: 4000 });
 
-/** Checks each limit against starts that differ from `ROW` in these fields. */
+/** Evaluates each limit in `text` against trials that differ from `ROW` in the given fields. */
 function check(text: string, ...starts: readonly Partial<Row>[]) {
   const rows = starts.map((start, i) => ({ ...ROW, run: i + 1, ...start }));
   return (parseRequirements(text) as readonly Requirement[]).map((wish) => wish.evaluate(rows, 10));
@@ -24,7 +24,7 @@ function withMemory(sizeMiB: number): Partial<Row> {
   return { costs: { ...ROW.costs!, peakAnonymousBytes: sizeMiB * MIB } };
 }
 
-test("limits are read with the units that people write", () => {
+test("limits are parsed with common units and spellings", () => {
   const row = { ...withMemory(600), opsPerSec: 50_000 };
   expect(verdicts("read p99 < 1 ms, memory < 500 MB, operations > 40k", row, row)).toEqual([
     ...["kept", "broken", "kept"],
@@ -33,7 +33,7 @@ test("limits are read with the units that people write", () => {
   expect(verdicts("read p99 < 950 µs, cpu < 2 us", row, row)).toEqual(["kept", "broken"]);
 });
 
-test("a limit is kept at equality, and the time to reopen is reported in milliseconds", () => {
+test("a value equal to the limit meets it, and reopen time is in milliseconds", () => {
   const row = { reopenMs: 1000, opsPerSec: 50_000 };
   expect(check("open < 1s, reopen < 999 ms, ops > 50k", row, row)).toMatchObject([
     { verdict: "kept", interval: [1000, 1000] },
@@ -42,7 +42,7 @@ test("a limit is kept at equality, and the time to reopen is reported in millise
   ]);
 });
 
-test("every metric of the table can be limited", () => {
+test("a limit can be set on every metric in METRICS", () => {
   for (const { name, unit } of METRICS) {
     const text = `${name} < 1${unit === "ns" ? " ms" : unit === "bytes" ? " MB" : ""}`;
     expect(parseRequirements(text)).toMatchObject([{ text }]);
@@ -52,7 +52,7 @@ test("every metric of the table can be limited", () => {
   expect(verdicts(text, row, row)).toEqual(["broken", "kept", "kept"]);
 });
 
-test("the short names of the rate include compactions, and opsPerSec does not", () => {
+test("the short names for throughput include compactions, but opsPerSec does not", () => {
   const row = { opsPerSec: 1000, settled: { ms: 9000, opsPerSec: 100 } };
   for (const name of ["operations", "ops", "ops/s", "operations/s", "Rate", "settledOpsPerSec"]) {
     expect(verdicts(`${name} > 500`, row, row), name).toEqual(["broken"]);
@@ -66,7 +66,7 @@ test("`read p99` includes scans that are rarer than reads", () => {
   expect(verdicts("read p99 < 1 ms, readP99 < 1 ms", row, row)).toEqual(["broken", "broken"]);
 });
 
-test("a limit is kept or broken by the whole interval of a metric, and else undecided", () => {
+test("a limit is undecided unless the metric's interval lies entirely on one side", () => {
   const starts = [900, 1000, 1100, 1000].map((opsPerSec) => ({ opsPerSec }));
   // Student's t for 95 % and three degrees of freedom is 3.182, which gives 876 to 1136.
   const limits = [870, 880, 1130, 1140];
@@ -74,18 +74,19 @@ test("a limit is kept or broken by the whole interval of a metric, and else unde
   const under = limits.map((limit) => `ops < ${limit}`).join(", ");
   expect(verdicts(over, ...starts)).toEqual(["kept", "undecided", "undecided", "broken"]);
   expect(verdicts(under, ...starts)).toEqual(["broken", "undecided", "undecided", "kept"]);
-  // The limit is 4.9 % away: (2.8 x 8.2 % / 4.9 %)^2 is 22 starts, and t needs two more.
+  // The limit is 4.9 % away: (2.8 x 8.2 % / 4.9 %)^2 is 22 trials, and Student's t requires two
+  // more.
   expect(check("ops > 950", ...starts)).toMatchObject([{ startsNeeded: 24, secondsNeeded: 240 }]);
 });
 
-test("the highest memory of all starts, and the last size on disk, are within the interval", () => {
+test("the interval includes the highest memory of all trials and the last disk size", () => {
   const sizes = [...Array.from({ length: 20 }, () => 480), 510];
   expect(verdicts("memory < 500 MB", ...sizes.map(withMemory))).toEqual(["undecided"]);
   const starts = sizes.map((size) => ({ stats: { diskBytes: size * MIB } }));
   expect(verdicts("disk < 500 MB", ...starts)).toEqual(["undecided"]);
 });
 
-test("pending compactions leave amplification undecided, but not the size after them", () => {
+test("pending compactions leave amplification undecided, but not the settled size", () => {
   const stats = { writeAmplification: 1, diskBytes: MIB, compactionDebtBytes: 500 * MIB };
   const row = { stats, reopenMs: 5 };
   expect(check("writeAmplification < 2, disk < 2 MB", row, row)).toMatchObject([
@@ -96,23 +97,23 @@ test("pending compactions leave amplification undecided, but not the size after 
   expect(verdicts("disk < 2 MB", left, left)).toEqual(["undecided"]);
 });
 
-test("nothing is decided by an unknown metric, or by a single start", () => {
+test("a limit is undecided for an unmeasured metric or a single trial", () => {
   expect(verdicts("write p99 < 1 ms", {}, {})).toEqual(["undecided"]);
   expect(verdicts("reopen < 1s", { reopenMs: 1 })).toEqual(["undecided"]);
 });
 
 test.each([
-  ["read p99 < 1 ms, cheap", '"cheap" is no limit'],
-  ["price < 5", "it names no metric; there are operations, read p99"],
-  ["memory < 5 apples", "which has the units"],
-  ["disk < 500", "a size needs a unit"],
-  ["errors = 3", '"errors = 3" is no limit'],
-  ["memory within 3 %", "it needs <, <=, > or >="],
-])("%s is refused with the mistake", (text, mistake) => {
+  ["read p99 < 1 ms, cheap", 'invalid limit "cheap"'],
+  ["price < 5", "unknown metric; expected one of operations, read p99"],
+  ["memory < 5 apples", "the supported units are"],
+  ["disk < 500", "a size requires a unit"],
+  ["errors = 3", 'invalid limit "errors = 3"'],
+  ["memory within 3 %", "expected <, <=, > or >="],
+])("rejects %s, and explains the mistake", (text, mistake) => {
   expect(parseRequirements(text)).toEqual({ error: expect.stringContaining(mistake) });
 });
 
-test("a limit of zero is broken by a single event", () => {
+test("a single event violates a limit of zero", () => {
   expect(verdicts("errors = 0", {}, {}, {})).toEqual(["kept"]);
   expect(verdicts("errors = 0", {}, { errors: 1 }, {})).toEqual(["broken"]);
 });

@@ -1,4 +1,4 @@
-// The rounds of a comparison and their stopping rule, on a fake executor.
+// Tests the rounds of a comparison and their stopping rule, with a fake executor.
 
 import { expect, test } from "vitest";
 import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
@@ -23,7 +23,7 @@ function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
   });
 }
 
-test("engines load one at a time, and share each round even without capacity", async () => {
+test("engines load one at a time, but overlap in each round regardless of capacity", async () => {
   const fake = createFakeExecutor();
   let running = 0;
   const runningAtStart: number[] = [];
@@ -44,7 +44,7 @@ test.each([
   { seconds: 12, isClear: false, looks: [6], rounds: 12, errorFraction: 0.8 },
   { seconds: 5, isClear: true, looks: [4], rounds: 4, errorFraction: 0.2 },
   { seconds: 1, isClear: true, looks: [], rounds: 4, errorFraction: 0.8 },
-])("rounds of 1 s have at most one early look: %j", async ({ seconds, isClear, ...expected }) => {
+])("rounds of 1 s get at most one interim check: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
   const looks: number[] = [];
@@ -56,10 +56,10 @@ test.each([
       return isClear;
     },
   });
-  expect({ looks, rounds: records[0]!.starts.length, errorFraction: errorFraction }).toEqual(expected);
+  expect({ looks, rounds: records[0]!.starts.length, errorFraction }).toEqual(expected);
 });
 
-test("an interrupted round gives no sample, but keeps the failure of an engine", async () => {
+test("an interrupted round yields no sample, but keeps an engine's failure", async () => {
   const stop = new AbortController();
   const fake = createFakeExecutor();
   const executeTrial: ExecuteTrial = async function* (trial, ...others) {

@@ -57,7 +57,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true });
 });
 
-test("every start goes on with the records that the last one left after kill -9", async () => {
+test("every trial continues with the records that the previous one left at kill -9", async () => {
   const [hashlog] = run.records;
   expect(hashlog!.failure).toBeUndefined();
   expect(hashlog!.changes!.inserted).toBeGreaterThan(0);
@@ -70,7 +70,7 @@ test("every start goes on with the records that the last one left after kill -9"
   }
 });
 
-test("the rows have the size of the folder and the time to reopen that the choice shows", () => {
+test("the rows have the same disk size and reopen time that the choice shows", () => {
   const { rows } = buildChoice(run.records, { workload: "mix" });
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
   const own = listResultRows(run.records.slice(0, 1), ["mix"]);
@@ -79,13 +79,13 @@ test("the rows have the size of the folder and the time to reopen that the choic
   expect(shown.reopenMs).toBeCloseTo((own[0]!.reopenMs! + own[1]!.reopenMs!) / 2);
 });
 
-test("every start finds what two threads have inserted at different speeds", async () => {
+test("every trial finds the records that two threads inserted at different speeds", async () => {
   const properties = { readproportion: "50", insertproportion: "50", skew: "0" };
   const shared = new SideBySide({
     ...OPTIONS,
     engines: [{ name: "shared", engine: "hashlog", settings: {} }],
     workloads: [{ name: "mix", records: 10, valueBytes: 100, properties }],
-    // One thread has two of them, and the other one.
+    // One thread runs two clients, and the other thread runs one.
     load: { clients: 3, cores: 2, offer: { kind: "closed" } },
   });
   await shared.load();
@@ -96,7 +96,7 @@ test("every start finds what two threads have inserted at different speeds", asy
   expect(read!.returns).toEqual({ OK: read!.count });
 });
 
-// An engine without files is measured as it is.
+// The null engine has no files, so it is measured normally and is not marked as cold.
 test.skipIf(!hasGnuDd())("a cold start has no warm-up (needs GNU dd)", async () => {
   const engines = ["lsm", "null"].map((name) => ({
     name: `${name} cold`,
@@ -130,7 +130,7 @@ test("progress names the engine that is loaded, and then each trial", () => {
   ]);
 });
 
-test("records that an earlier command has left are not loaded", async () => {
+test("does not reload records that an earlier command has left", async () => {
   const { changes } = run.records[0]!;
   const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isPreconditioned: true };
   const shown: string[] = [];
@@ -148,13 +148,13 @@ test("records that an earlier command has left are not loaded", async () => {
   expect(read!.returns).toEqual({ OK: read!.count });
 });
 
-test("an engine that cannot take part says why, and the others go on", () => {
+test("an engine that cannot run reports why, and the other engines continue", () => {
   const { rows, answer } = buildChoice(run.records, { workload: "mix" });
   expect(rows.find(({ engine }) => engine === "broken")!.failure).toContain("noSuchSetting");
   expect(answer.engines.length).toBeGreaterThan(0);
 });
 
-test("the choice has what its schema says, and its text names each engine", async () => {
+test("the choice matches its schema, and its text names each engine", async () => {
   const choice = buildChoice(run.records, { workload: "mix" });
   expect(choiceSchema.strict().parse(choice)).toEqual(choice);
   const text = formatChoice(choice);
@@ -176,7 +176,7 @@ test("the measurement ends when no engine is left", async () => {
   expect(buildChoice(records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
-test("nothing stays behind", () => {
+test("no process is left running after close", () => {
   run.close();
   const commands = listCommandLines();
   expect(commands.filter((command) => command.includes(dir))).toEqual([]);
@@ -186,7 +186,10 @@ function sumOf(operations: readonly { operation: string; count: number }[]): num
   return operations.reduce((sum, { count }) => sum + count, 0);
 }
 
-/** Returns those of all processes. Small Linux images have no `ps`, and macOS has no /proc. */
+/**
+ * Lists the command lines of all processes. Small Linux images have no `ps`, and macOS has no
+ * /proc.
+ */
 function listCommandLines(): string[] {
   if (!hasProc())
     return execFileSync("ps", ["-Aww", "-o", "args="], { encoding: "utf8" }).split("\n");

@@ -28,7 +28,7 @@ type Settings = EngineOptions["settings"];
 const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
 const START_SECONDS = 3.5;
 
-/** What a store does with some settings. */
+/** How a store behaves with a given set of settings. */
 interface Behaviour extends Partial<Row> {
   readonly factor?: number;
   readonly failure?: string;
@@ -36,17 +36,17 @@ interface Behaviour extends Partial<Row> {
 }
 
 interface World {
-  /** By the names of profiles. */
+  /** The settings of each profile, by profile name. */
   readonly profiles: Readonly<Record<string, Settings>>;
   readonly behave: (settings: Settings, stage: string) => Behaviour;
-  /** Draws what one start of a store differs by, as a logarithm. */
+  /** Draws the noise of one trial of a store, as a logarithm. */
   readonly noise?: (random: Random) => number;
-  /** The same for a load, which all its starts share. */
+  /** Draws the noise of one load, as a logarithm. All trials on the loaded store share it. */
   readonly loadNoise?: (random: Random) => number;
   readonly seed?: number;
   readonly seconds?: number;
   readonly need?: string;
-  /** Ctrl-C comes in the start of this number, counted over all stages. */
+  /** The number of the round in which Ctrl-C arrives, counted across all stages. */
   readonly interruptAt?: number;
 }
 
@@ -58,8 +58,8 @@ function normal(deviation: number): (random: Random) => number {
 }
 
 /**
- * Runs the real method on made-up starts, on a machine whose speed halves and doubles.
- * Trials have the seeds from 1 on.
+ * Runs the real tuning method on simulated trials, on a machine whose speed varies by a factor of
+ * two. Repeated simulations use the seeds 1, 2, and so on.
  */
 async function trialIn(world: World) {
   const { behave, noise = normal(0.01), loadNoise = () => 0, seed = 1, need } = world;
@@ -115,14 +115,14 @@ async function trialIn(world: World) {
 
 const EIGHT = Object.fromEntries([..."abcdefgh"].map((name) => [name, { [name]: true }]));
 
-/** Multiplies the factors of the settings that are set. */
+/** Returns a behaviour whose speed is the product of the factors of all settings that are set. */
 function byFactors(factors: Readonly<Record<string, number>>): World["behave"] {
   return (settings) => {
     return { factor: Object.keys(settings).reduce((all, name) => all * (factors[name] ?? 1), 1) };
   };
 }
 
-/** Starts differ by this much on a calm machine, and on a rough one (docs/choosing-settings.md). */
+/** The noise between trials on a quiet machine and on a noisy one (docs/choosing-settings.md). */
 const [CALM, ROUGH] = [0.08, 0.2];
 
 async function answersOf(trials: number, deviation: number, gain: number, seconds = 120) {
@@ -140,17 +140,20 @@ function shareOf(answers: readonly Tuning[], isCounted: (profiles: readonly stri
   );
 }
 
-test.each([CALM, ROUGH])("noise %f: at most 1 of 100 prefers equal settings", async (deviation) => {
-  const answers = await answersOf(500, deviation, 1);
-  expect(shareOf(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
-  // Without the proof most of them would.
-  const lucky = answers.filter(({ tried }) => {
-    return tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05);
-  });
-  expect(lucky.length).toBeGreaterThan(250);
-});
+test.each([CALM, ROUGH])(
+  "noise %f: at most 1 % of tunings pick a no-op profile",
+  async (deviation) => {
+    const answers = await answersOf(500, deviation, 1);
+    expect(shareOf(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
+    // Without the confirmation stage, most tunings would pick one.
+    const lucky = answers.filter(({ tried }) => {
+      return tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05);
+    });
+    expect(lucky.length).toBeGreaterThan(250);
+  },
+);
 
-test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", async () => {
+test("a quiet machine finds a true 15 % gain in 80 % of tunings, in the default time", async () => {
   const answers = await answersOf(500, CALM, 1.15);
   expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
   expect(shareOf(answers, (names) => names.some((name) => name !== "c"))).toBeLessThanOrEqual(0.01);
@@ -159,7 +162,7 @@ test("on a calm machine a true 15 % is found in 80 of 100, in the usual time", a
   expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_ROUNDS_MAX);
 });
 
-test("on a rough one it is found as often in the time that the first answer names", async () => {
+test("a noisy machine finds it as often in the time that the first answer suggests", async () => {
   const first = await answersOf(100, ROUGH, 1.15);
   const named = first.flatMap(
     (tuning) => /--seconds (\d+)/.exec(formatTuningAnswer(tuning))?.[1] ?? [],
@@ -170,7 +173,7 @@ test("on a rough one it is found as often in the time that the first answer name
   expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
 });
 
-test("winners are combined and loaded anew; of two for one setting, the faster", async () => {
+test("winning profiles are combined and reloaded; in a conflict the faster one wins", async () => {
   const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { zBytes: 3072 } };
   const { tuning, loads } = await trialIn({
     profiles,
@@ -184,13 +187,16 @@ test("winners are combined and loaded anew; of two for one setting, the faster",
   ]);
   expect(getChosenCandidate(tuning).gain!.ratio).toBeCloseTo(1.8, 1);
   expect(formatTuningAnswer(tuning).replaceAll("\u202f", " ").split(". ")).toEqual([
-    "Take e x=2 y=1",
-    expect.stringMatching(/^Loaded anew, profiles b and c together were 1.8\d times as fast/),
-    "That takes 200 MiB of memory instead of 200 MiB, and 3.00 KiB on disk instead of 2.00 KiB.",
+    "Recommended: e x=2 y=1",
+    expect.stringMatching(
+      /^On freshly loaded stores, profiles b and c together were 1.8\d times as fast/,
+    ),
+    "These settings use 200 MiB of memory instead of 200 MiB, and " +
+      "3.00 KiB on disk instead of 2.00 KiB.",
   ]);
 });
 
-test("a lead that the new stores do not repeat is no answer", async () => {
+test("a lead that freshly loaded stores do not reproduce is not recommended", async () => {
   const { tuning } = await trialIn({
     profiles: EIGHT,
     behave: ({ a }, stage) => ({ factor: a && stage === "profiles" ? 2 : 1 }),
@@ -198,11 +204,11 @@ test("a lead that the new stores do not repeat is no answer", async () => {
   });
   expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["as-good", {}]);
   expect(formatTuningAnswer(tuning)).toMatch(
-    /^Keep the defaults: no profile is 5 % faster\. Loaded anew, profile a was/,
+    /^Keep the defaults: no profile is 5 % faster\. On freshly loaded stores, profile a was/,
   );
 });
 
-test("a sure gain below 5 % does not count, and slower profiles need no proof", async () => {
+test("a certain gain below 5 % does not count, and slower profiles are not retested", async () => {
   const one = { a: { a: true } };
   const small = await trialIn({
     profiles: one,
@@ -217,15 +223,15 @@ test("a sure gain below 5 % does not count, and slower profiles need no proof", 
   expect([small.tuning, slow.tuning].map(findOutcome)).toEqual(["no-gain", "no-gain"]);
 });
 
-test("a wide interval is inconclusive, and the answer says what would decide", async () => {
+test("a wide interval is inconclusive, and the answer suggests a longer run", async () => {
   const world = { profiles: { a: { a: true } }, behave: byFactors({}), noise: normal(ROUGH) };
   const { tuning } = await trialIn(world);
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "inconclusive"]);
-  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* starts of each/);
+  expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* trials of each/);
   expect(formatTuningCells(tuning)[0]).toBe("inconclusive");
 });
 
-test("a proof without a gain does not rule out the other profiles", async () => {
+test("a confirmation stage without a gain does not rule out the other profiles", async () => {
   let starts = 0;
   const { tuning } = await trialIn({
     profiles: { a: { a: true }, b: { b: true } },
@@ -239,29 +245,29 @@ test("a proof without a gain does not rule out the other profiles", async () => 
   expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* would decide \(--seconds \d+\)\.$/);
 });
 
-test("where every profile is out, the answer claims nothing about their speed", async () => {
+test("if every profile is excluded, the answer claims nothing about their speed", async () => {
   const behave = ({ a }: Settings) => (a ? { factor: 3, diskBytes: 5000 } : {});
   const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave, need: "disk < 2 kB" });
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
-  expect(formatTuningAnswer(tuning)).toBe("Keep the defaults. No profile is left to compare.");
+  expect(formatTuningAnswer(tuning)).toBe("Keep the defaults. No profile remains to compare.");
 });
 
 test.each<[string, Behaviour]>([
-  ["it does not open", { failure: "it does not open" }],
-  ["it puts work off", { factor: 3, compactionLeftBytes: 2 ** 30 }],
-  ["it works at another durability", { factor: 3, stats: { durability: "group" } }],
-  ["it does not keep disk < 2 kB", { factor: 3, diskBytes: 5000 }],
-])("a profile is out, with the reason: %s", async (reason, behaviour) => {
+  ["it cannot be opened", { failure: "it cannot be opened" }],
+  ["it defers work", { factor: 3, compactionLeftBytes: 2 ** 30 }],
+  ["it runs at a different durability", { factor: 3, stats: { durability: "group" } }],
+  ["it does not meet disk < 2 kB", { factor: 3, diskBytes: 5000 }],
+])("a profile is excluded with the reason: %s", async (reason, behaviour) => {
   const { tuning } = await trialIn({
     profiles: EIGHT,
     need: "disk < 2 kB",
     behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
   });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
-  expect(formatTuning(tuning, [])).toContain(`a (e a=true): out: ${reason}`);
+  expect(formatTuning(tuning, [])).toContain(`a (e a=true): ruled out: ${reason}`);
 });
 
-test("a profile whose files keep growing is out, and one that is only larger is not", async () => {
+test("a profile is excluded if its files keep growing, not if they are just larger", async () => {
   let grownBytes = 1000;
   const behave = ({ a, b }: Settings) => {
     if (!a) return b ? { factor: 1.5, diskBytes: 9000 } : {};
@@ -270,16 +276,16 @@ test("a profile whose files keep growing is out, and one that is only larger is 
   };
   const { tuning } = await trialIn({ profiles: EIGHT, behave });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
-  expect(formatTuning(tuning, [])).toContain("out: it puts work off: its files grew");
+  expect(formatTuning(tuning, [])).toContain("ruled out: it defers work: its files grew");
 });
 
-test("the rate with compactions decides", async () => {
+test("profiles are ranked by throughput including compactions", async () => {
   const settled = { ms: 1000, opsPerSec: 100 };
   const behave = ({ a }: Settings) => (a ? { factor: 3, settled } : {});
   expect((await trialIn({ profiles: { a: { a: true } }, behave })).tuning.verdict).toBe("as-good");
 });
 
-test("winners that do not work together leave the fastest of them", async () => {
+test("if the winning profiles fail in combination, the fastest one is chosen", async () => {
   const { tuning } = await trialIn({
     profiles: EIGHT,
     behave: (given) =>
@@ -288,38 +294,41 @@ test("winners that do not work together leave the fastest of them", async () => 
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
 });
 
-test("where the defaults break a limit, a slower profile that keeps it is the answer", async () => {
+test("if the defaults violate a limit, a slower profile that meets it is recommended", async () => {
   const { tuning } = await trialIn({
     profiles: EIGHT,
     need: "disk < 2 kB",
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
   expect(formatTuningAnswer(tuning)).toMatch(
-    /^Take e a=true\. The defaults do not keep disk < 2 kB\./,
+    /^Recommended: e a=true\. The defaults do not meet disk < 2 kB\./,
   );
 });
 
-test("without a profile that has figures, there is no answer", async () => {
-  const behave = ({ a }: Settings) => (a ? { failure: "it does not open" } : {});
+test("there is no recommendation if no profile could be measured", async () => {
+  const behave = ({ a }: Settings) => (a ? { failure: "it cannot be opened" } : {});
   const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave });
   expect(formatTuningAnswer(tuning)).toBe(
-    "No answer: no profile could be measured beside the defaults.",
+    "No recommendation: no profile could be compared with the defaults.",
   );
 });
 
-test("defaults that fail leave nothing to compare with", async () => {
+test("there is no recommendation if the defaults fail", async () => {
   const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
   const { tuning } = await trialIn({ profiles: EIGHT, behave });
-  expect(formatTuningAnswer(tuning)).toBe("No answer: the defaults failed: out of memory");
+  expect(formatTuningAnswer(tuning)).toBe("No recommendation: the defaults failed: out of memory");
 });
 
-test.each([3, 7])("Ctrl-C in start %i gives what is known, as not proved", async (interruptAt) => {
-  const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
-  expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["not-proved", {}]);
-  expect(formatTuningAnswer(tuning)).toMatch(/^Not proved.* profile a was \d/);
-});
+test.each([3, 7])(
+  "Ctrl-C in round %i reports the results so far as unconfirmed",
+  async (interruptAt) => {
+    const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
+    expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["not-proved", {}]);
+    expect(formatTuningAnswer(tuning)).toMatch(/^Not confirmed.* profile a was \d/);
+  },
+);
 
-test("Ctrl-C before the second start has ended leaves no figures", async () => {
+test("Ctrl-C before the second round has ended yields no result", async () => {
   const { tuning } = await trialIn({ profiles: EIGHT, behave: () => ({}), interruptAt: 2 });
   expect(tuning).toBeUndefined();
 });

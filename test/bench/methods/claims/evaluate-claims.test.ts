@@ -1,4 +1,4 @@
-// Claims are judged by rows whose true figures are known.
+// Evaluates claims against rows whose true values are known.
 
 import { expect, test } from "vitest";
 import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
@@ -38,7 +38,7 @@ function rowOf({ engine = "lsm", benchmark = "workloada", run = 1, factors }: As
   } as unknown as Row;
 }
 
-/** Rates by engine, each with three repeats that vary by a tenth of a percent. */
+/** Creates three runs per engine at the given rate, which vary by 0.1 %. */
 function rowsOf(rates: Readonly<Record<string, number>>, more: Omit<Asked, "engine"> = {}): Row[] {
   return Object.entries(rates).flatMap(([engine, rate]) =>
     [1, 2, 3].map((run) => {
@@ -48,7 +48,7 @@ function rowsOf(rates: Readonly<Record<string, number>>, more: Omit<Asked, "engi
   );
 }
 
-/** Judges claims by rows alone. */
+/** Evaluates claims against a plain list of rows. */
 function judged(given: readonly GivenClaim[], rows: readonly Row[]) {
   return evaluateClaims(given, groupIntoCells(rows));
 }
@@ -73,7 +73,7 @@ test.each([
   expect(verdictOf(claim, rowsOf({ lsm: 2000, lmdb: 1000 }))).toBe(verdict);
 });
 
-test("what neither side names is checked for each setting", () => {
+test("a claim is checked for each value of a setting that neither side names", () => {
   const rows = [100, 1024].flatMap((valueBytes) =>
     rowsOf({ lsm: 2000, lmdb: valueBytes }, { factors: { valueBytes } }),
   );
@@ -93,7 +93,7 @@ test("two entries of an engine are compared by name, whatever their settings", (
   const rows = [...of("leveled", 1000, "false"), ...of("tiered", 3000, "true")];
   expect(verdictOf("engine=tiered opsPerSec > 2x leveled", rows)).toBe("holds");
   expect(verdictOf("leveled opsPerSec is highest over engine", rows)).toBe("fails");
-  // Where both have a setting with the same value, only those are compared.
+  // If both entries have the same value of a setting, only the rows with that value are compared.
   const more = [...rows, ...of("leveled", 2000, "true")];
   expect(verdictOf("engine=tiered opsPerSec > 2x leveled", more)).toBe("fails");
 });
@@ -110,21 +110,25 @@ test.each([
   expect(verdictOf(`opsPerSec ${direction} with clients`, rows)).toBe(verdict);
 });
 
-test("one run decides nothing, except a simulated one beside a number", () => {
+test("a single run decides nothing, unless it is simulated and compared to a number", () => {
   const rows = ["lsm", "lmdb"].map((engine, i) => rowOf({ engine }, { opsPerSec: 1000 * (i + 1) }));
   const virtual = rows.map((row) => ({ ...row, target: "sim" }));
   const claims = [{ claim: "lmdb opsPerSec > lsm" }, { claim: "lmdb opsPerSec > 1500" }];
   expect(judged(claims, rows)).toMatchObject([
-    { verdict: "undecided", measured: 2, reason: "one run says nothing of the noise: repeat it" },
+    {
+      verdict: "undecided",
+      measured: 2,
+      reason: "a single run cannot show the noise; add repeats",
+    },
     { verdict: "undecided", measured: 2000 },
   ]);
   expect(judged(claims, virtual)).toMatchObject([
-    { verdict: "undecided", reason: "one seed says nothing of the noise: repeat it" },
+    { verdict: "undecided", reason: "a single seed cannot show the noise; add repeats" },
     { verdict: "holds", reason: "with this seed" },
   ]);
 });
 
-/** Three equal runs of each engine, as in virtual time with a fixed latency. */
+/** Creates three identical runs per engine, as virtual time with a fixed latency would. */
 function makeExactRows(rates: Readonly<Record<string, number>>, more: object = {}): Row[] {
   return Object.entries(rates).flatMap(([engine, opsPerSec]) => {
     return [1, 2, 3].map((run) => rowOf({ engine, run }, { opsPerSec, ...more }));
@@ -139,7 +143,7 @@ test.each([
   ["lsm opsPerSec > twin", "fails"],
   ["lsm opsPerSec is highest over engine", "fails"],
   ["lmdb opsPerSec is lowest over engine", "holds"],
-])("at its bound, %s: %s", (claim, verdict) => {
+])("exactly at its bound, %s: %s", (claim, verdict) => {
   expect(verdictOf(claim, makeExactRows({ lsm: 3000, twin: 3000, lmdb: 1000 }))).toBe(verdict);
 });
 
@@ -169,15 +173,15 @@ test.each([
   expect([verdictOf(claim, rows(0)), verdictOf(claim, rows(1))]).toEqual([never, once]);
 });
 
-test("a claim of none shows the upper bound, and `< 0` a warning", () => {
+test("a claim of zero events shows the upper bound, and `< 0` adds a warning", () => {
   const rows = [rowOf({}, { staleness: { reads: 1000, staleReads: 0 } })];
   expect(judged([{ claim: "staleReads < 0" }], rows).flatMap(buildClaimRows)).toEqual([
     ["staleReads < 0", "holds", "0 % (0 % to 0.38 %); none of 1,000", ""],
-    ["  warning", "", "nothing is below 0, so this is read as `= 0`", ""],
+    ["  warning", "", "the value cannot be below 0, so the claim is interpreted as `= 0`", ""],
   ]);
 });
 
-test("lost writes include those from before the measurement, and need all records read", () => {
+test("lost writes include earlier ones, and are undecided if records were not read", () => {
   const verdictWith = (more: object) => {
     const staleness = { writes: 500, gone: 0, ...more };
     return verdictOf("lostWrites = 0", [rowOf({}, { staleness })]);
@@ -186,7 +190,7 @@ test("lost writes include those from before the measurement, and need all record
   expect(verdicts).toEqual(["holds", "fails", "undecided"]);
 });
 
-test("reads are no independent samples if the runs disagree", () => {
+test("reads are not treated as independent samples if the runs disagree", () => {
   const rows = (...counts: number[]) => {
     return counts.map((staleReads, i) => {
       return rowOf({ run: i + 1 }, { staleness: { reads: 10_000, staleReads } });
@@ -196,7 +200,7 @@ test("reads are no independent samples if the runs disagree", () => {
   expect(verdictOf("staleReads < 21 %", rows(1000, 3000, 2000))).toBe("undecided");
 });
 
-test("a ratio to a value that is always zero survives JSON", () => {
+test("a ratio to a value that is always zero survives a JSON round trip", () => {
   const rows = [0, 50].flatMap((errors) => {
     return [1, 2, 3].map((run) => rowOf({ engine: `e${errors}`, run }, { errors }));
   });
@@ -206,7 +210,7 @@ test("a ratio to a value that is always zero survives JSON", () => {
   ]);
 });
 
-test("a claim about one rate warns if the other disagrees", () => {
+test("a throughput claim warns if including compactions changes its verdict", () => {
   const rows = rowsOf({ lazy: 10_000, eager: 1000 }).map((row) => {
     const opsPerSec = row.engine === "lazy" ? row.opsPerSec / 40 : row.opsPerSec;
     return { ...row, settled: { ms: 1, opsPerSec } };
@@ -217,13 +221,17 @@ test("a claim about one rate warns if the other disagrees", () => {
     rows,
   );
   expect(busy!.verdict).toBe("holds");
-  expect(busy!.warning).toContain("with compactions included (settledOpsPerSec) it fails: 0.25x");
+  expect(busy!.warning).toContain(
+    "with compactions included (settledOpsPerSec), the claim fails: 0.25x",
+  );
   expect(settled!.verdict).toBe("fails");
-  expect(settled!.warning).toContain("without pending compactions (opsPerSec) it holds: 10.0x");
+  expect(settled!.warning).toContain(
+    "without pending compactions (opsPerSec), the claim holds: 10.0x",
+  );
   expect(both!.warning).toBeUndefined();
 });
 
-test("an engine that found no key decides no claim", () => {
+test("a claim about an engine that found no keys is undecided", () => {
   const rows = rowsOf({ blind: 139_000, a: 1000 }).map((row) => {
     return row.engine === "blind" ? { ...row, incomparable: "it found 0 keys" } : row;
   });
@@ -232,7 +240,7 @@ test("an engine that found no key decides no claim", () => {
   ]);
 });
 
-test("a claim over several settings shows their range and the worst, in any order of rows", () => {
+test("a claim over several settings shows their range and worst case, in any order", () => {
   const rows = [1000, 20, 100].flatMap((valueBytes) => {
     const rates = { lsm: valueBytes === 100 ? 2000 : 3000 + valueBytes, lmdb: 1000 };
     return makeExactRows(rates, { factors: { valueBytes } });
@@ -244,7 +252,7 @@ test("a claim over several settings shows their range and the worst, in any orde
   expect(buildClaimRows(claim!)[0]![2]).toBe("2.00x to 4.00x; worst with valueBytes 100: 2.00x");
 });
 
-test("an undecided claim says how many runs would decide it", () => {
+test("an undecided claim states how many runs would decide it", () => {
   const rows = [1000, 1300, 1050].flatMap((opsPerSec, i) => [
     rowOf({ run: i + 1 }, { opsPerSec }),
     rowOf({ engine: "lmdb", run: i + 1 }, {}),
@@ -256,7 +264,7 @@ test("an undecided claim says how many runs would decide it", () => {
   ]);
 });
 
-test("settings without chance make no computed figure more certain than its own runs", () => {
+test("deterministic settings do not narrow the interval of a setting that varies", () => {
   const rowsWith = (tokens: number, spreads: readonly number[]) => {
     return spreads.map((spread, i) => {
       const about = { engine: "computed", benchmark: "placement", run: i + 1, factors: { tokens } };
@@ -272,7 +280,7 @@ test("settings without chance make no computed figure more certain than its own 
   expect(verdictOf("tokens=9 spread within 1 % of 100 %", certain)).toBe("holds");
 });
 
-test("stale reads have the interval of their counts, and a model beside them", () => {
+test("stale reads get an interval from their counts, and can be compared to a model", () => {
   const row = (staleReads: number, staleFraction: number) => {
     const staleness = { reads: 10_000, staleReads, predicted: { staleFraction, from: "lan" } };
     return rowOf({}, { staleness });
@@ -284,7 +292,7 @@ test("stale reads have the interval of their counts, and a model beside them", (
   expect(verdictOf("staleReads < 12 %", [row(1000, 0)])).toBe("holds");
 });
 
-test("amplification is not judged while compactions are behind", () => {
+test("an amplification claim is undecided while compactions are behind", () => {
   const rows = (compactionDebtBytes: number) =>
     [1, 2, 3].map((run) => {
       return rowOf({ run }, { stats: { writeAmplification: 5 + run / 1000, compactionDebtBytes } });
@@ -294,18 +302,18 @@ test("amplification is not judged while compactions are behind", () => {
   expect(behind).toMatchObject({ verdict: "undecided", reason: "compactions were behind" });
 });
 
-test("a setting without a prediction hides no reason that more runs can mend", () => {
+test("a setting without a prediction does not hide the advice to add repeats", () => {
   const rows = ["mine", "leveled"].map((policy) => {
     const stats = { bytesWritten: { table: 100, compaction: 400 } };
     const model = policy === "mine" ? { doesNotApply: "" } : { tableWriteAmplification: 5 };
     return rowOf({ factors: { "lsm.compaction": policy } }, { stats, model });
   });
   const [claim] = judged([{ claim: "tableWriteAmplification within 20 % of predicted" }], rows);
-  expect(claim!.reason).toBe("one run says nothing of the noise: repeat it");
+  expect(claim!.reason).toBe("a single run cannot show the noise; add repeats");
   expect(buildClaimRows(claim!).map(([, , text]) => text)).toEqual([
     `5.00x; worst with lsm.compaction leveled: 5.00x; ${claim!.reason}`,
     `5.00x; ${claim!.reason}`,
-    "nothing was predicted for it",
+    "no prediction is available",
   ]);
 });
 
@@ -321,39 +329,45 @@ test("a run that failed or was cut short leaves a claim undecided, with the reas
 });
 
 test.each([
-  ["lsn opsPerSec > lmdb", 'unknown word "lsn"; the nearest is "lsm"'],
-  ["lsm opsPerSek > lmdb", 'unknown metric "opsPerSek"; the nearest is "opsPerSec"'],
-  ["p99 < 5 MB", "5 MB is no value of p99, which has the units ns, us, µs, ms, s, min"],
+  ["lsn opsPerSec > lmdb", 'unknown selector "lsn"; did you mean "lsm"?'],
+  ["lsm opsPerSek > lmdb", 'unknown metric "opsPerSek"; did you mean "opsPerSec"?'],
+  [
+    "p99 < 5 MB",
+    "5 MB is not a valid value for p99; the supported units are ns, us, µs, ms, s, min",
+  ],
   ["lsm opsPerSec > p99", "opsPerSec and p99 have different units"],
-  ["opsPerSec > 1,000", '"1,000" can mean 1 or 1000: write one of the two'],
+  ["opsPerSec > 1,000", '"1,000" could mean 1 or 1000; write one of these'],
   ["clients=3 opsPerSec > 5", 'unknown setting "clients"'],
   ["opsPerSec", "has no comparison"],
-  ["lsm opsPerSec fals with valueBytes", "has no comparison: write one as `lsm opsPerSec >"],
-  ["lsm opsPerSec > 1.5 lmdb", "a ratio has an x, as 1.5x"],
-  ["opsPerSec within 3 %", "has a tolerance, but no value"],
-  ["lsm opsPerSec = lmdb", "write `opsPerSec within 5 % of lmdb`"],
-  ["errors = 3", "write `errors within 5 % of 3`"],
-  ["p99 == 0", "write `p99 within 5 % of 0`"],
-  ["opsPerSec is highest over engine", "say which engine is the highest"],
-  ["opsPerSec rises with engine", "engine has no two numbers here"],
-  ["p99 within 3 % of predicted", "nothing predicts p99"],
-])("%s is refused: %s", (claim, message) => {
+  ["lsm opsPerSec fals with valueBytes", "has no comparison; examples: `lsm opsPerSec >"],
+  ["lsm opsPerSec > 1.5 lmdb", "for a ratio, append x, such as 1.5x"],
+  ["opsPerSec within 3 %", 'has a tolerance but no "of" value'],
+  ["lsm opsPerSec = lmdb", "use `opsPerSec within 5 % of lmdb`"],
+  ["errors = 3", "use `errors within 5 % of 3`"],
+  ["p99 == 0", "use `p99 within 5 % of 0`"],
+  ["opsPerSec is highest over engine", "which engine is claimed to be the highest"],
+  ["opsPerSec rises with engine", "a trend requires at least two numeric values of engine"],
+  ["p99 within 3 % of predicted", "p99 has no prediction model"],
+])("rejects %s: %s", (claim, message) => {
   expect(() => judged([{ claim }], rowsOf({ lsm: 2000, lmdb: 1000 }))).toThrow(message);
 });
 
-test("a word that fits two settings is refused with both", () => {
+test("a word that matches two settings is rejected with an error that lists both", () => {
   const factors = { "lsm.mode": "fast", "rocksdb.mode": "fast" };
   const rows = [rowOf({ factors }, {})];
   expect(() => judged([{ claim: "fast opsPerSec > 5" }], rows)).toThrow(
-    '"fast" can be lsm.mode=fast or rocksdb.mode=fast: write one of them',
+    '"fast" is ambiguous; use lsm.mode=fast or rocksdb.mode=fast',
   );
 });
 
-/** How much each setting varies between runs. */
+/** The relative standard deviation between runs, for each engine. */
 const EVEN = { a: 0.05, b: 0.05, c: 0.05, d: 0.05 };
 const UNEVEN = { a: 0.1, b: 0.1, c: 0.02, d: 0.02, e: 0.02, f: 0.02, g: 0.02, h: 0.02 };
 
-/** How often claims are found, and files are wrong, with this difference between settings. */
+/**
+ * Simulates experiments in which the engines truly differ by `difference`. Returns the fraction of
+ * experiments with a wrong verdict, and the fraction of claims that hold.
+ */
 function simulate(
   deviations: Readonly<Record<string, number>>,
   repeats: number,
@@ -368,7 +382,7 @@ function simulate(
   const files = 400;
   let [wrong, found] = [0, 0];
   for (let file = 0; file < files; file++) {
-    // The machine is slower in some repeats, for all settings.
+    // In some repeats, the machine is slower for all engines.
     const slower = Array.from({ length: repeats }, () => 0.1 * normal());
     const rows = Object.entries(deviations).flatMap(([engine, deviation]) =>
       slower.map((part, i) => {
@@ -384,7 +398,7 @@ function simulate(
   return { wrong: wrong / files, found: Math.round((20 * found) / files) / 20 };
 }
 
-test("at most one in twenty files has a wrong verdict, and true differences are found", () => {
+test("at most 5 % of experiments have a wrong verdict, and true differences are found", () => {
   const random = new Random(39);
   const table = [3, 5, 10].map((repeats) => {
     const all = [0, 0.1, 0.2, 0.5].map((part) => simulate(EVEN, repeats, part, random));
@@ -399,7 +413,7 @@ test("at most one in twenty files has a wrong verdict, and true differences are 
 });
 
 test.each([3, 5, 10])(
-  "nor where some settings vary more than others, with %i repeats",
+  "at most 5 % have a wrong verdict with unequal variances and %i repeats",
   (repeats) => {
     const random = new Random(39);
     for (const difference of [0, 0.1, 0.2, 0.5]) {
@@ -426,14 +440,14 @@ test.each([
   ["a stats.delta > b", "undecided"],
   ["a stats.delta = 0", "fails"],
   ["a stats.delta <= 0", "holds"],
-])("of zeros and negative values, %s: %s", (claim, verdict) => {
+])("with zero and negative values, %s: %s", (claim, verdict) => {
   const rows = Object.entries({ a: -10, b: -5 }).flatMap(([engine, delta]) => {
     return makeExactRows({ [engine]: 1000 }, { stats: { delta } });
   });
   expect(verdictOf(claim, rows)).toBe(verdict);
 });
 
-test("a repeat disagrees if a claim holds that failed in the original", () => {
+test("a rerun fails if a claim holds that failed in the original", () => {
   const claim = { claim: "p50 < 1 ms", unit: "ns", before: "fails" } as const;
   expect(computeRerunVerdict([{ ...claim, verdict: "holds" }])).toBe("fails");
   expect(computeRerunVerdict([{ ...claim, verdict: "fails" }])).toBe("holds");

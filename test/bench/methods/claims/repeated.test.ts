@@ -13,7 +13,10 @@ import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
 const ROW = { ...makeRow({ intervals: 2 }), stats: {} };
 
-/** Operations per second by entry: those of each run, or one rate for three runs within 1 %. */
+/**
+ * Operations per second, by entry: either the rate of each run, or a single rate that stands for
+ * three runs within 1 % of it.
+ */
 type Rates = Readonly<Record<string, number | readonly number[]>>;
 
 function makeRows(rates: Rates, over: (row: Row) => Partial<Row> = () => ({})): Row[] {
@@ -41,7 +44,7 @@ test("a reversed pair disagrees, although both entries still beat the slowest", 
     /^a \/ b .* disagrees +36\.8x \(.* to .*\), better +0\.04\d*x \(.* to .*\), worse$/m,
   );
   expect(result.claims).toMatchObject([{ verdict: "fails", holds: "here" }]);
-  // Speeds belong to a machine.
+  // Speed depends on the machine, so the disagreement does not affect the exit code.
   expect(computeClaimsExitCode(result)).toBe(0);
 });
 
@@ -60,12 +63,12 @@ test.each<[string, Rates, Rates, string | undefined]>([
   expect(repeat(before, now).agreement!.outcome).toBe(outcome);
 });
 
-test("an inconclusive pair comes with the runs that would decide", () => {
+test("an inconclusive pair states how many runs would decide it", () => {
   const text = print(repeat({ a: 130, b: 100 }, { a: [90, 130, 170], b: 100 }));
-  expect(text).toMatch(/For the inconclusive pairs about \d+ runs of each would decide/);
+  expect(text).toMatch(/For the inconclusive pairs, about \d+ runs of each would decide/);
 });
 
-test("what was not compared is listed with the reason", () => {
+test("entries that were not compared are listed with the reason", () => {
   const rates = { a: 800, b: 400, broken: 200, noisy: [300, 400, 560] };
   const now = makeRows({ ...rates, added: 50 }, (row) => ({ errors: +(row.engine === "broken") }));
   const once = makeRows({ a: [2], b: [1] }, () => ({ benchmark: "once" }));
@@ -92,7 +95,7 @@ test("entries are compared by the rate that ranks them in the report", () => {
   });
 });
 
-test("in open loop they are compared by p99, of which less is better", () => {
+test("open-loop entries are compared by p99, where lower is better", () => {
   const loop = { kind: "open", arrivals: "constant", ratePerSec: 100 } as Row["loop"];
   const measure = (p99: Rates) => {
     return makeRows(p99, (row) => {
@@ -105,7 +108,7 @@ test("in open loop they are compared by p99, of which less is better", () => {
   ]);
 });
 
-test("two hundred entries fit on a screen, with the pair that disagrees first", () => {
+test("the table for 200 entries fits on a screen, with the disagreeing pair first", () => {
   const rates = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`e${i}`, 1.3 ** i]));
   const result = repeat(rates, { ...rates, e70: rates.e71!, e71: rates.e70! });
   const lines = formatClaimsTable(result);
@@ -140,7 +143,7 @@ test.each([
   expect(alarms / trials).toBeLessThanOrEqual(0.05);
 });
 
-test("publish notices an edited outcome, claim or value", () => {
+test("the publish check detects an edited outcome, claim or value", () => {
   const result = repeat({ a: 300, b: 100 }, { a: 100, b: 300 });
   const agreement = result.agreement!;
   expect(checkAgreement(JSON.parse(JSON.stringify(result)))).toEqual([]);

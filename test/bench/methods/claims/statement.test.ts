@@ -1,4 +1,5 @@
-// One grammar for claims, gates and `--need`: what a text means to each of them.
+// Claims, gates and `--need` share one grammar. These tests check how each of them interprets a
+// statement.
 
 import { expect, test } from "vitest";
 import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";
@@ -19,14 +20,14 @@ test.each([
     "p99 < 5 ms within 10 %",
     { tokens: ["p99"], limit: { side: "below", value: 5 * NS }, minChange: 0.1 },
   ],
-])("a gate reads %s", (text, wanted) => {
+])("a gate parses %s", (text, wanted) => {
   expect(parseMetricRequest(text)).toEqual({ text, ...wanted });
 });
 
 test.each([
   ...["", "000", "5 ms", "within 3 %", "p99 > 5 ms", "p99 < 5 MB", "p99 < 0 ms", "p99 within 0 %"],
   ...["opsPerSec > 1.000", "p99 < lmdb", "p99 within 3 % of lmdb", "opsPerSec falls with value"],
-])("a gate refuses %j", (text) => {
+])("a gate rejects %j", (text) => {
   expect(parseMetricRequest(text)).toBeUndefined();
 });
 
@@ -38,15 +39,15 @@ test.each([
     "ops/s > 10 k/s",
     "write  P99 < 1.000 ms",
   ],
-])("--need takes %s", (...texts) => {
+])("--need accepts %s", (...texts) => {
   expect(parseRequirements(texts.join(", "))).toMatchObject(texts.map((text) => ({ text })));
 });
 
 test.each(["memory", "memory < 500", "memory within 3 %", "read p99 falls with value"])(
-  "--need refuses %s",
+  "--need rejects %s",
   (text) => {
     expect(parseRequirements(text)).toMatchObject({
-      error: expect.stringContaining("is no limit"),
+      error: expect.stringContaining("invalid limit"),
     });
   },
 );
@@ -71,6 +72,6 @@ test.each([
     "workloadb lsm opsPerSec is highest over engine",
     { subject: "workloadb lsm opsPerSec", extreme: { which: "highest", setting: "engine" } },
   ],
-])("a claim reads %s", (text, statement) => {
+])("a claim parses %s", (text, statement) => {
   expect(parseStatement(text)).toEqual(statement);
 });

@@ -21,23 +21,23 @@ test("a claim about an entry whose engine is not installed is undecided", async 
   expect(checkClaims(experiment, runs, absent)).toContain("1 comparison:");
   expect(evaluateExperimentClaims(experiment, runs, [], { absent })).toMatchObject([
     { verdict: "undecided", reason: "it is not installed" },
-    { verdict: "undecided", reason: "it has not run" },
+    { verdict: "undecided", reason: "not run yet" },
   ]);
-  expect(() => checkClaims(experiment, runs, [])).toThrow('unknown word "theirs"');
+  expect(() => checkClaims(experiment, runs, [])).toThrow('unknown selector "theirs"');
 });
 
-test("stale reads of an engine alone are refused before it runs", async () => {
+test("a stale-read claim about a standalone engine is rejected before it runs", async () => {
   const claim = "claims: [staleReads < 1 %]";
   const planOf = async (...more: string[]) => {
     const lines = ["engine: memory", "workload: write-read", claim, ...more];
     const { runs } = await planned(...lines);
     return () => checkClaims(parseExperiment(lines.join("\n")), runs, []);
   };
-  expect(await planOf()).toThrow("an engine alone has no staleReads");
+  expect(await planOf()).toThrow("a standalone engine has no staleReads");
   expect(await planOf("target: sim")).not.toThrow();
 });
 
-/** A run in virtual time for each number of stale reads. */
+/** Creates a result with one simulated run for each given number of stale reads. */
 function resultWith(...staleReads: readonly number[]) {
   const rows = staleReads.map((stale, i) => ({
     engine: "memory",
@@ -57,7 +57,7 @@ function resultWith(...staleReads: readonly number[]) {
   );
 }
 
-test("run RESULT notices stale reads where there were none", () => {
+test("`run RESULT` detects stale reads where the original had none", () => {
   const before = resultWith(0);
   expect(evaluateReproduction(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
   expect(evaluateReproduction(before, resultWith(2000).rows).claims).toMatchObject([
@@ -65,7 +65,7 @@ test("run RESULT notices stale reads where there were none", () => {
   ]);
 });
 
-test("all that run RESULT compares shares the error", () => {
+test("`run RESULT` divides the error rate among all its comparisons", () => {
   const widthOf = (result: ReturnType<typeof resultWith>) => {
     const [low, high] = evaluateReproduction(result, result.rows).claims[0]!.interval!;
     return high - low;

@@ -14,10 +14,10 @@ import { planned } from "../../plan/plans.ts";
 
 const DIR = "/out";
 const FILE = ["repeat: 2", "workload: [workloada, workloadc]", "load: {clients: [1, 8]}"];
-/** Runs that have the machine to themselves. */
+/** An experiment whose runs execute one at a time. */
 const ALONE = [...FILE, "target: process"];
 
-/** As fast as its seed says. */
+/** Creates the row of a run, with the run's seed as its throughput. */
 function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1e6): Row {
   const loop =
     offer.kind === "closed"
@@ -49,7 +49,7 @@ function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1
 }
 
 interface Start {
-  /** The default is enough for all. */
+  /** The scheduler's capacity for concurrent runs. The default is enough for all of them. */
   readonly roomBytes?: number;
   readonly plan: ExperimentPlan;
   readonly disk: MemoryDisk;
@@ -57,7 +57,7 @@ interface Start {
   readonly controller?: AbortController;
 }
 
-/** The program is started, and has ended, however. */
+/** Simulates one invocation of the program. However it ends, its process is killed afterwards. */
 async function start({ plan, disk, execute, ...options }: Start) {
   const { controller = new AbortController(), roomBytes = 2 ** 30 } = options;
   const fileSystem = disk.mount();
@@ -80,7 +80,7 @@ async function start({ plan, disk, execute, ...options }: Start) {
   }
 }
 
-test("rows are in the order of the file, each with what tells it from the others", async () => {
+test("rows are in the order of the file, each with its distinguishing factors", async () => {
   const { rows, partial } = await start({
     plan: await planned(...FILE),
     disk: new MemoryDisk(),
@@ -94,7 +94,7 @@ test("rows are in the order of the file, each with what tells it from the others
   );
 });
 
-test("interrupted and started again it gives the rows of an uninterrupted one", async () => {
+test("an interrupted and resumed experiment yields the rows of an uninterrupted one", async () => {
   const plan = await planned(...ALONE);
   const whole = await start({ plan, disk: new MemoryDisk(), execute: async (run) => rowOf(run) });
   for (let stopAt = 0; stopAt <= plan.runs.length; stopAt++) {
@@ -126,7 +126,7 @@ test("interrupted and started again it gives the rows of an uninterrupted one", 
   }
 });
 
-test("a line that was not finished when the power went is no run", async () => {
+test("a journal line that was torn by power loss does not count as a run", async () => {
   const plan = await planned(...FILE);
   const execute: ExecuteRun = async (run) => rowOf(run);
   const disk = new MemoryDisk();
@@ -147,7 +147,7 @@ test("a line that was not finished when the power went is no run", async () => {
   }
 });
 
-test("a run that fails is a row that says why; the others run, and it is tried again", async () => {
+test("a failed run gets a row with the reason, and only that run is retried later", async () => {
   const plan = await planned(...FILE);
   const disk = new MemoryDisk();
   const bad = plan.runs[2]!.index;
@@ -177,7 +177,7 @@ test("a run that fails is a row that says why; the others run, and it is tried a
   expect(again.rows.every(({ failure }) => failure === undefined)).toBe(true);
 });
 
-test("runs in virtual time come last, side by side, and are interrupted like others", async () => {
+test("simulated runs come last, run concurrently, and can be interrupted", async () => {
   const plan = await planned("target: [sim, engine]", "repeat: 3", "workload: workloada");
   for (const stopAt of [Number.POSITIVE_INFINITY, 4]) {
     const controller = new AbortController();
@@ -199,7 +199,7 @@ test("runs in virtual time come last, side by side, and are interrupted like oth
   }
 });
 
-test("a row that cannot be kept ends the experiment, and says so", async () => {
+test("a row that cannot be saved ends the experiment with the error", async () => {
   const disk = new MemoryDisk();
   const plan = await planned(...FILE);
   let ran = 0;
@@ -215,7 +215,7 @@ test("a row that cannot be kept ends the experiment, and says so", async () => {
   expect(failure).toMatchObject({ code: "ENGINE_NO_SPACE" });
 });
 
-test("a folder of another experiment is not touched", async () => {
+test("the directory of another experiment is left unchanged", async () => {
   const fileSystem = new MemoryDisk().mount();
   fileSystem.makeDirSync(DIR);
   Journal.open(fileSystem, DIR, await planned(...FILE))!.close();
@@ -243,7 +243,7 @@ test("a changed experiment keeps the runs that it still contains", async () => {
   expect(again.rows).toHaveLength(2);
 });
 
-test("any bytes are runs of the experiment, those of another, or refused", async () => {
+test("fuzzing: a journal is accepted, attributed to another experiment, or rejected", async () => {
   const plan = await planned(...FILE);
   const disk = new MemoryDisk();
   await start({ plan, disk, execute: async (run) => rowOf(run) });
@@ -261,7 +261,7 @@ test("any bytes are runs of the experiment, those of another, or refused", async
   });
 });
 
-test("one process at a time keeps its runs in a folder", async () => {
+test("only one process at a time can open a directory's journal", async () => {
   const fileSystem = new MemoryDisk().mount();
   fileSystem.makeDirSync(DIR);
   const plan = await planned(...FILE);
@@ -275,7 +275,7 @@ test.each([
   ["above", 100, 5300],
   ["below", 40_000, 5300],
   ["nowhere", 100, 0],
-])("the highest rate under a limit is found from %s", async (where, from, knee) => {
+])("searches for the highest rate under a latency limit (found: %s)", async (where, from, knee) => {
   const tried: number[] = [];
   const { rows } = await start({
     plan: await planned(
@@ -291,14 +291,14 @@ test.each([
   });
   const [{ loop, failure, notes }] = rows as [Row];
   if (where === "nowhere") {
-    expect(failure).toContain("no rate was found with p99 under 10 ms: tried 100");
+    expect(failure).toContain("no rate achieved p99 under 10 ms; tried 100");
     expect(tried.length).toBe(20);
     return;
   }
   if (loop.kind !== "open") throw new Error("not an open loop");
   expect(loop.ratePerSec).toBeLessThanOrEqual(knee);
   expect(loop.ratePerSec).toBeGreaterThan(knee / 1.1);
-  expect(notes.at(-1)).toContain("the highest rate with p99 under 10 ms");
+  expect(notes.at(-1)).toContain("highest rate with p99 under 10 ms");
   expect(tried.length).toBeLessThan(14);
 });
 
@@ -306,24 +306,27 @@ test.each([
   [2 ** 30, [3, 3, 3, 3]],
   [5 * 2 ** 20, [1, 1, 1, 1, 2, 2, 2, 2]],
   [0, new Array(12).fill(1)],
-])("engines with the same workload run together, in %i bytes of room", async (roomBytes, sizes) => {
-  const plan = await planned(
-    ...["repeat: 2", "engine: [lsm, hashlog, memory]", "cache: 1MiB"],
-    "workload: {name: [workloada, workloadc], records: 1024, value: 1024}",
-  );
-  const groups: PlannedRun[][] = [];
-  let underWay = 0;
-  const execute: ExecuteRun = async (run) => {
-    if (underWay++ === 0) groups.push([]);
-    groups.at(-1)!.push(run);
-    await yieldToEventLoop();
-    underWay--;
-    return rowOf(run);
-  };
-  await start({ plan, disk: new MemoryDisk(), execute, roomBytes });
-  expect(groups.map(({ length }) => length).sort()).toEqual(sizes);
-  for (const group of groups) {
-    const conditions = group.map(({ repeat, workload }) => `${repeat} ${workload.name}`);
-    expect(new Set(conditions).size).toBe(1);
-  }
-});
+])(
+  "engines with the same workload run together within a capacity of %i bytes",
+  async (roomBytes, sizes) => {
+    const plan = await planned(
+      ...["repeat: 2", "engine: [lsm, hashlog, memory]", "cache: 1MiB"],
+      "workload: {name: [workloada, workloadc], records: 1024, value: 1024}",
+    );
+    const groups: PlannedRun[][] = [];
+    let underWay = 0;
+    const execute: ExecuteRun = async (run) => {
+      if (underWay++ === 0) groups.push([]);
+      groups.at(-1)!.push(run);
+      await yieldToEventLoop();
+      underWay--;
+      return rowOf(run);
+    };
+    await start({ plan, disk: new MemoryDisk(), execute, roomBytes });
+    expect(groups.map(({ length }) => length).sort()).toEqual(sizes);
+    for (const group of groups) {
+      const conditions = group.map(({ repeat, workload }) => `${repeat} ${workload.name}`);
+      expect(new Set(conditions).size).toBe(1);
+    }
+  },
+);

@@ -1,5 +1,5 @@
-// The step for GitHub workflows, in the repository of a user: one engine in TypeScript that its own
-// build compiles. The steps of action.yml are run with bash, as a runner does.
+// Tests the GitHub Action in a user's repository, which contains one TypeScript engine and its own
+// build. The steps of action.yml are run with bash, as on a GitHub runner.
 
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -31,7 +31,7 @@ beforeAll(() => {
   repository = path.join(room, "repository");
   fs.mkdirSync(repository);
   git("init", "--quiet", "--initial-branch", "main");
-  commit("begin", { "README.md": "An engine is to come.\n" });
+  commit("begin", { "README.md": "An engine will be added later.\n" });
 });
 afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
 
@@ -51,7 +51,7 @@ function commit(message: string, files: Readonly<Record<string, string>>): strin
   return git("rev-parse", "HEAD");
 }
 
-/** What GitHub puts in place of `${{ a.b || c.d }}`. */
+/** Expands expressions of the form `${{ a.b || c.d }}`, as GitHub does. */
 function filledIn(text: string, context: object): string {
   return text.replace(/\$\{\{(.*?)\}\}/g, (_, expression: string) => {
     const values = expression.split("||").map((term) => {
@@ -62,7 +62,10 @@ function filledIn(text: string, context: object): string {
   });
 }
 
-/** What GitHub tells a job of its event: the payload, and variables that begin with GITHUB_. */
+/**
+ * The information that GitHub gives a job about its event: the payload, and the variables that
+ * begin with GITHUB_.
+ */
 interface Event {
   readonly EVENT_NAME?: string;
   readonly REF?: string;
@@ -70,17 +73,20 @@ interface Event {
   readonly payload?: Readonly<Record<string, unknown>>;
 }
 
-/** A pull request as GitHub has merged it for the test. Its payload has a base that is outdated. */
+/**
+ * Merges HEAD into `target`, as GitHub does to test a pull request, and returns the event. The
+ * payload names `outdated` as the base.
+ */
 function requestFor(target: string, outdated = target): Event {
   const head = git("rev-parse", "HEAD");
   git("switch", "--quiet", "--detach", target);
-  git("merge", "--quiet", "--no-ff", "-m", "a request", head);
+  git("merge", "--quiet", "--no-ff", "-m", "a pull request", head);
   const payload = { before: outdated, pull_request: { base: { sha: outdated } } };
   const SHA = git("rev-parse", "HEAD");
   return { EVENT_NAME: "pull_request", REF: "refs/pull/7/merge", SHA, payload };
 }
 
-/** Runs the steps in the checkout as it is now. */
+/** Runs the action's steps in the current state of the checkout. */
 function runAction(event: Event, given: Readonly<Record<string, string>>) {
   const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
   const github = { event: { repository: { default_branch: "main" }, ...payload } };
@@ -135,9 +141,12 @@ const PROJECT = {
   "src/mine.ts": fs.readFileSync("docs/examples/tiny-engine.ts", "utf8"),
 };
 
-test("an engine comes to a repository, and is changed", () => {
+test("gates the commit that adds an engine, and later changes to that engine", () => {
   const alone = runAction({}, inputs);
-  expect(alone, "by hand, on the only commit").toMatchObject({ status: 0, verdict: "verdict=new" });
+  expect(alone, "a manual run on the only commit").toMatchObject({
+    status: 0,
+    verdict: "verdict=new",
+  });
   expect(alone.log).toContain("nothing to compare with");
 
   const empty = git("rev-parse", "HEAD");
@@ -146,7 +155,7 @@ test("an engine comes to a repository, and is changed", () => {
   git("switch", "--quiet", "--create", "engine");
   const added = commit("an engine", PROJECT);
   const request = runAction(requestFor(empty), inputs);
-  expect(request, "a pull request that brings the engine").toMatchObject({
+  expect(request, "a pull request that adds the engine").toMatchObject({
     status: 0,
     verdict: "verdict=new",
     summary: expect.stringContaining("new: tiny fillrandom opsPerSec"),
@@ -160,22 +169,23 @@ test("an engine comes to a repository, and is changed", () => {
   expect(push, "the first push of a branch").toMatchObject({
     status: 0,
     verdict: "verdict=unchanged",
-    log: expect.stringContaining(`base is ${added}, where head left origin/main`),
+    log: expect.stringContaining(`base is ${added}, the merge base of head and origin/main`),
   });
-  // Head is built by now. Base is not, and an engine that looks new each time would always pass.
+  // Head has been built by now, but base has not. That must be an error, because an engine that
+  // appears new every time would always pass.
   const forced: Event = { EVENT_NAME: "push", payload: { before: "1".repeat(40) } };
   for (const event of [{}, forced]) {
     const unbuilt = runAction(event, { ...limit, build: "" });
-    expect(unbuilt, "by hand, and pushed by force").toMatchObject({
+    expect(unbuilt, "a manual run and a force push").toMatchObject({
       status: 70,
       verdict: "",
-      log: expect.stringMatching(`base is ${added}, [^]*no ./dist/mine.js .*--build`),
+      log: expect.stringMatching(`base is ${added}, [^]*./dist/mine.js .* not in base; .*--build`),
     });
   }
 });
 
-test("each event has its base, also where actions/checkout has fetched one commit", () => {
-  // What is told of the base comes before the build, which ends at once.
+test("finds the base for each event, even if actions/checkout fetched one commit", () => {
+  // The base is logged before the build, which fails immediately.
   const baseFor = (event: Event) => {
     const { log } = runAction(event, { build: "false" });
     return /base is (\w+)/.exec(log)?.[1] ?? log;
@@ -186,13 +196,15 @@ test("each event has its base, also where actions/checkout has fetched one commi
   git("init", "--quiet", "--initial-branch", "main");
   const [first, second] = ["1", "2"].map((text) => commit(text, { text }));
   const third = commit("3", { text: "3" });
-  expect(baseFor({ EVENT_NAME: "push", payload: { before: first } }), "two pushed").toBe(first);
-  expect(baseFor({}), "by hand").toBe(second);
+  expect(baseFor({ EVENT_NAME: "push", payload: { before: first } }), "a push of two commits").toBe(
+    first,
+  );
+  expect(baseFor({}), "a manual run").toBe(second);
 
   git("switch", "--quiet", "--create", "note", first!);
   commit("a note", { note: "" });
   const request = requestFor(third, second);
-  expect(baseFor(request), "a request that is behind").toBe(third);
+  expect(baseFor(request), "a pull request that is behind its target").toBe(third);
   git("update-ref", String(request.REF), "HEAD");
   git("switch", "--quiet", "note");
 
@@ -202,17 +214,17 @@ test("each event has its base, also where actions/checkout has fetched one commi
   git("remote", "add", "origin", `file://${source}`);
   git("fetch", "--quiet", "--depth=1", "origin", `+${request.SHA}:refs/remotes/pull/7/merge`);
   git("switch", "--quiet", "--detach", "refs/remotes/pull/7/merge");
-  expect(baseFor(request), "one commit").toBe(third);
+  expect(baseFor(request), "a checkout of one commit").toBe(third);
 });
 
-test("pull_request_target fails on the default branch, and a merge group has its parent", () => {
+test("pull_request_target fails on the default branch; a merge group uses its parent", () => {
   const source = path.join(room, "queue");
   repository = source;
   fs.mkdirSync(source);
   git("init", "--quiet", "--initial-branch", "main");
   const main = commit("main", { text: "main" });
   git("switch", "--quiet", "--create", "queue");
-  // A queue that rebases has several commits for one request.
+  // A merge queue that rebases has several commits for one pull request.
   const [ahead, , SHA] = ["ahead", "first", "second"].map((text) => commit(text, { text }));
   git("switch", "--quiet", "main");
   const payload = { pull_request: { head: { sha: SHA } } };
@@ -221,7 +233,9 @@ test("pull_request_target fails on the default branch, and a merge group has its
   ).toMatchObject({
     status: 64,
     verdict: "",
-    log: expect.stringContaining(`head is neither ${SHA!.slice(0, 10)}`),
+    log: expect.stringContaining(
+      `head is neither the last commit of the pull request (${SHA!.slice(0, 10)})`,
+    ),
   });
 
   // By default actions/checkout fetches one commit.
@@ -250,7 +264,7 @@ test("pull_request_target fails on the default branch, and a merge group has its
 const whenNightly = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
 
 whenNightly.each(NPM_VERSIONS)(
-  "nightly: npm %i installs all engines, and no tools",
+  "nightly: npm %i installs all engines, but no development tools",
   async (npm) => {
     const copy = path.join(room, `action-${npm}`);
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0")) {
@@ -270,12 +284,12 @@ whenNightly.each(NPM_VERSIONS)(
     const main = ["bench/cli/main.ts", "engines", "--records", "100", ...words];
     const node = path.join(packages, ".bin/node");
     const measured = spawnSync(node, main, { cwd: copy, encoding: "utf8" });
-    expect(measured.stderr).not.toContain("left out");
+    expect(measured.stderr).not.toContain("skipping");
     expect(JSON.parse(measured.stdout).rows).toHaveLength(engineNames().length);
   },
 );
 
-whenNightly("nightly: an engine that is compiled with the types of the package", () => {
+whenNightly("nightly: gates an engine that is compiled against the package's types", () => {
   const npm = (cwd: string, ...words: string[]) => {
     const env = { ...process.env, npm_config_prefer_offline: "true" };
     return execFileSync("npm", words, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
@@ -307,7 +321,7 @@ whenNightly("nightly: an engine that is compiled with the types of the package",
   const limit = { ...given, metrics: "opsPerSec > 1" };
   const second = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
   expect(second.verdict, second.log).toBe("verdict=unchanged");
-  commit("a slip", {
+  commit("a typo", {
     "src/mine.ts": PROJECT["src/mine.ts"].replace("fileSystem,", "fileSytem,"),
   });
   const slip = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);

@@ -1,4 +1,5 @@
-// Which version `gate ab` compares with, in clones as people and CI systems make them.
+// Tests which version `gate ab` chooses as the base, in the kinds of clone that people and CI
+// systems make.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -9,14 +10,15 @@ import { findBaseVersion } from "../../../../bench/methods/gate/base-version.ts"
 
 let dir = "";
 let home = "";
-/** Commits by their subjects. */
+/** Commit ids by commit subject. */
 const commits: Record<string, string> = {};
 
 beforeAll(() => {
   home = process.cwd();
   dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-base-")));
   // main:     first - second - third
-  // feature:             \- slower - note, which request merges into third
+  // feature:             \- slower - note
+  // The commit "request" is GitHub's test merge of note into third.
   git(".", "init", "--quiet", "--initial-branch", "main", "project");
   for (const subject of ["first", "second"]) commit(subject);
   git("project", "switch", "--quiet", "--create", "feature");
@@ -42,7 +44,7 @@ function commit(subject: string): void {
   commits[subject] = git("project", "rev-parse", "HEAD");
 }
 
-/** A clone of its own for each test. */
+/** Creates a fresh clone of the project, and returns the name of its directory. */
 function clone(...flags: string[]): string {
   const name = fs.mkdtempSync(path.join(dir, "clone-"));
   git(".", "clone", "--quiet", ...flags, `file://${dir}/project`, name);
@@ -55,7 +57,9 @@ interface Where {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-/** The subject of the base, and the reason. */
+/**
+ * Finds the base in the given clone, and returns its commit subject and the reason it was chosen.
+ */
 function found(where: string, { given = "", head = ".", env = {} }: Where = {}) {
   process.chdir(path.join(dir, where));
   try {
@@ -67,56 +71,58 @@ function found(where: string, { given = "", head = ".", env = {} }: Where = {}) 
   }
 }
 
-describe("a branch is compared with the commit where it left the default one", () => {
-  test("of origin, whose name is told", () => {
+describe("a branch is compared with its merge base with the default branch", () => {
+  test("on origin, and the reason names that branch", () => {
     const name = clone("--branch", "feature");
-    expect(found(name)).toEqual(["second", "where head left origin/main"]);
+    expect(found(name)).toEqual(["second", "the merge base of head and origin/main"]);
     expect(found(name, { given: "0".repeat(40) })?.[0]).toBe("second");
   });
 
-  test("of a remote with another name, or an origin whose default branch has one", () => {
+  test("on a remote not named origin, or when the default branch is not named main", () => {
     const upstream = clone("--branch", "feature", "--origin", "upstream");
-    expect(found(upstream)).toEqual(["second", "where head left upstream/main"]);
+    expect(found(upstream)).toEqual(["second", "the merge base of head and upstream/main"]);
     const trunk = clone("--branch", "feature");
     git(trunk, "update-ref", "refs/remotes/origin/trunk", commits.first!);
     git(trunk, "symbolic-ref", "refs/remotes/origin/HEAD", "refs/remotes/origin/trunk");
-    expect(found(trunk)).toEqual(["first", "where head left origin/trunk"]);
+    expect(found(trunk)).toEqual(["first", "the merge base of head and origin/trunk"]);
   });
 
   for (const branch of ["main", "master"]) {
-    test(`of the local ${branch}, without a remote`, () => {
+    test(`using the local ${branch} if there is no remote`, () => {
       const name = clone();
       git(name, "remote", "remove", "origin");
       git(name, "branch", "--move", branch);
       git(name, "switch", "--quiet", "--create", "work", commits.note!);
-      expect(found(name)).toEqual(["second", `where head left ${branch}`]);
+      expect(found(name)).toEqual(["second", `the merge base of head and ${branch}`]);
     });
   }
 
-  test("also when --head names it", () => {
+  test("even when the branch is given by --head", () => {
     const name = clone();
     expect(found(name, { head: "origin/feature" })?.[0]).toBe("second");
-    expect(() => found(name, { head: "v9" })).toThrow('--head "v9" is no folder and no commit');
+    expect(() => found(name, { head: "v9" })).toThrow(
+      '--head "v9" is neither a folder nor a commit',
+    );
   });
 });
 
-test("the default branch is compared with the commit before, its first one with nothing", () => {
+test("on the default branch the base is the parent, and the first commit has none", () => {
   const name = clone();
-  expect(found(name)).toEqual(["second", "the commit before head, which is on origin/main"]);
+  expect(found(name)).toEqual(["second", "the parent of head, because head is on origin/main"]);
   git(name, "switch", "--quiet", "--detach", commits.first!);
   expect(found(name)).toBeUndefined();
   const alone = clone();
   git(alone, "remote", "remove", "origin");
   git(alone, "branch", "--move", "trunk");
-  expect(found(alone)).toEqual(["second", "the commit before head, which is on trunk"]);
+  expect(found(alone)).toEqual(["second", "the parent of head, because head is on trunk"]);
 });
 
-test("changes on the default branch are compared with the last commit, except in a job", () => {
+test("uncommitted changes on main are compared with the last commit, except in CI", () => {
   const name = clone();
   fs.writeFileSync(path.join(dir, name, "results"), "");
   expect(found(name)?.[0]).toBe("second");
   git(name, "add", "results");
-  const reason = "the last commit on origin/main, from which files here differ";
+  const reason = "the last commit on origin/main, as there are uncommitted changes";
   expect(found(name)).toEqual(["third", reason]);
   expect(found(name, { head: "HEAD" })?.[0]).toBe("second");
   expect(found(name, { env: { GITHUB_SHA: commits.third! } })?.[0]).toBe("second");
@@ -125,30 +131,32 @@ test("changes on the default branch are compared with the last commit, except in
 describe("a pull request on GitHub", () => {
   const job = () => ({ GITHUB_REF: "refs/pull/7/merge", GITHUB_SHA: commits.request! });
 
-  test("is compared with what it was merged into, which may be newer than its own base", () => {
+  test("is compared with the commit it was merged into, which may be newer than it", () => {
     const name = clone();
     git(name, "fetch", "--quiet", "origin", "refs/pull/7/merge");
     git(name, "switch", "--quiet", "--detach", "FETCH_HEAD");
-    const reason = "what GitHub has merged the pull request into";
+    const reason = "the commit that GitHub merged the pull request into";
     expect(found(name, { env: job() })).toEqual(["third", reason]);
   });
 
-  test("whose own last commit was checked out is compared with where it left its target", () => {
+  test("is compared with its merge base if its own last commit was checked out", () => {
     const name = clone("--branch", "feature");
     git(name, "update-ref", "refs/remotes/origin/release", commits.first!);
     const env = { ...job(), GITHUB_BASE_REF: "release" };
-    expect(found(name, { env })).toEqual(["first", "where head left origin/release"]);
+    expect(found(name, { env })).toEqual(["first", "the merge base of head and origin/release"]);
   });
 
-  test("without the parents of its merge commit asks for them", () => {
+  test("fails with advice to fetch if the parents of its merge commit are missing", () => {
     const name = clone("--depth", "1", "--branch", "feature");
     git(name, "fetch", "--quiet", "--depth", "1", "origin", "refs/pull/7/merge");
     git(name, "switch", "--quiet", "--detach", "FETCH_HEAD");
-    expect(() => found(name, { env: job() })).toThrow(/merged .* is not here; .*fetch-depth: 0/);
+    expect(() => found(name, { env: job() })).toThrow(
+      /merged .* is missing from this repository; .*fetch-depth: 0/,
+    );
   });
 });
 
-/** The variables of a job on GitHub for an event with this payload. */
+/** Returns the environment variables of a GitHub job for an event with this payload. */
 function describeJob(event: string, commit: string, payload: object): NodeJS.ProcessEnv {
   const file = path.join(fs.mkdtempSync(path.join(dir, "event-")), "event.json");
   fs.writeFileSync(file, JSON.stringify(payload));
@@ -162,10 +170,10 @@ describe("under pull_request_target", () => {
   };
   const refusal = expect.objectContaining({
     code: "GATE_VERSION",
-    message: expect.stringMatching(/head is neither .*; run the gate on the event pull_request/),
+    message: expect.stringMatching(/head is neither .*; run the gate on the pull_request event/),
   });
 
-  test("the default branch is refused, even if the request was fetched or --base is given", () => {
+  test("rejects the default branch, even if the pull request was fetched or with --base", () => {
     for (const name of [clone(), clone("--single-branch")]) {
       for (const given of ["", "HEAD~1"]) {
         expect(() => found(name, { given, env: job() })).toThrow(refusal);
@@ -173,7 +181,7 @@ describe("under pull_request_target", () => {
     }
   });
 
-  test("a default branch that contains the request and has gone on is refused", () => {
+  test("rejects a default branch that contains the pull request and later commits", () => {
     const steps = [
       [commits.note!, "commit", "--allow-empty"],
       [commits.note!, "merge", "--no-ff", commits.third!],
@@ -189,30 +197,35 @@ describe("under pull_request_target", () => {
     }
   });
 
-  test("a merge of the target into the request is accepted", () => {
+  test("accepts a merge of the target branch into the pull request", () => {
     const name = clone("--branch", "feature");
     git(name, "merge", "--quiet", "-m", "update", "origin/main");
     expect(found(name, { env: job() })?.[0]).toBe("third");
   });
 
-  test("a request in another folder is compared with where it left the default branch", () => {
+  test("compares a pull request in another directory with its merge base", () => {
     const head = path.join(dir, clone("--branch", "feature"));
     for (const name of [clone(), clone("--single-branch")]) {
-      expect(found(name, { head, env: job() })).toEqual(["second", "where head left origin/main"]);
+      expect(found(name, { head, env: job() })).toEqual([
+        "second",
+        "the merge base of head and origin/main",
+      ]);
     }
   });
 
-  test("a request in a folder that shares no history with this one is to be fetched", () => {
+  test("advises fetching a pull request from a directory with no shared history", () => {
     const head = path.join(dir, clone("--depth", "1", "--branch", "feature"));
     const name = clone("--single-branch");
-    expect(() => found(name, { head, env: job() })).toThrow(/of head, is not here; fetch it/);
+    expect(() => found(name, { head, env: job() })).toThrow(
+      /the head commit \w+ is missing from this repository; fetch it/,
+    );
   });
 
-  test("an earlier commit of the request is refused", () => {
+  test("rejects an earlier commit of the pull request", () => {
     expect(() => found(clone(), { head: commits.slower!, env: job() })).toThrow(refusal);
   });
 
-  test("the head commit is accepted as the checkout, as a name, and as another folder", () => {
+  test("accepts the head commit as the checkout, by name, or in another directory", () => {
     const feature = clone("--branch", "feature");
     expect(found(feature, { env: job() })?.[0]).toBe("second");
     expect(found(clone(), { head: "origin/feature", env: job() })?.[0]).toBe("second");
@@ -220,7 +233,7 @@ describe("under pull_request_target", () => {
     expect(found(clone(), { given: commits.first!, head, env: job() })?.[0]).toBe("first");
   });
 
-  test("the merge commit is accepted, also without its parents", () => {
+  test("accepts the merge commit, even without its parents", () => {
     for (const depth of [[], ["--depth", "1"]]) {
       const name = clone(...depth);
       git(name, "fetch", "--quiet", ...depth, "origin", "refs/pull/7/merge");
@@ -230,7 +243,7 @@ describe("under pull_request_target", () => {
     }
   });
 
-  test("an event that cannot be read is refused", () => {
+  test("rejects an event file that cannot be read", () => {
     const env = { ...job(), GITHUB_EVENT_PATH: path.join(dir, "absent.json") };
     expect(() => found(clone(), { env })).toThrow(/GITHUB_EVENT_PATH/);
   });
@@ -242,19 +255,21 @@ describe("a merge group", () => {
     return describeJob("merge_group", commits.note!, { merge_group: { base_sha: commits.slower } });
   };
 
-  test("is compared with its parent, without the requests ahead of it in the queue", () => {
+  test("is compared with its parent, which excludes the effect of earlier queue entries", () => {
     const name = clone("--branch", "feature");
     expect(found(name, { env: job() })).toEqual(["slower", "the parent of the merge group"]);
     expect(found(name, { head: "origin/main", env: job() })?.[0]).toBe("second");
   });
 
-  test("asks for its parent in a shallow clone", () => {
+  test("fails with advice to fetch its parent in a shallow clone", () => {
     const name = clone("--depth", "1", "--branch", "feature");
-    expect(() => found(name, { env: job() })).toThrow(/group, is not here; .*fetch-depth: 0/);
+    expect(() => found(name, { env: job() })).toThrow(
+      /group, is missing from this repository; .*fetch-depth: 0/,
+    );
   });
 });
 
-describe("nothing is guessed", () => {
+describe("fails instead of guessing a base", () => {
   const error = (name: string) => {
     try {
       return found(name);
@@ -263,20 +278,20 @@ describe("nothing is guessed", () => {
     }
   };
 
-  test("in a clone of one branch, or without a default one", () => {
+  test("in a single-branch clone, or without a default branch", () => {
     const single = clone("--single-branch", "--branch", "feature");
     const named = clone("--branch", "feature");
     git(named, "remote", "remove", "origin");
     git(named, "branch", "trunk", commits.third!);
     for (const name of [single, named]) {
-      const message = expect.stringMatching(/no branch here is known .*; name it by --base/);
+      const message = expect.stringMatching(/no default branch .* was found; use --base/);
       expect(error(name)).toMatchObject({ code: "GATE_VERSION", message });
     }
   });
 
-  test("in a shallow clone, which is to be fetched whole", () => {
+  test("in a shallow clone, until the full history is fetched", () => {
     for (const flags of [[], ["--no-single-branch", "--branch", "feature"]]) {
-      const message = expect.stringMatching(/shallow: .*fetch-depth: 0.*git fetch --unshallow/);
+      const message = expect.stringMatching(/is shallow, .*fetch-depth: 0.*git fetch --unshallow/);
       const name = clone("--depth", "1", ...flags);
       expect(error(name)).toMatchObject({ code: "GATE_VERSION", message });
       git(name, "fetch", "--quiet", "--unshallow");
@@ -285,9 +300,11 @@ describe("nothing is guessed", () => {
   });
 });
 
-test("what --base names is taken, be it a commit or a folder", () => {
+test("uses the commit or directory that --base names", () => {
   const name = clone();
-  expect(found(name, { given: "HEAD~1" })).toEqual(["HEAD~1", "as --base says"]);
-  expect(found(name, { given: dir })).toEqual([dir, "as --base says"]);
-  expect(() => found(name, { given: "v9" })).toThrow('--base "v9" is no folder and no commit');
+  expect(found(name, { given: "HEAD~1" })).toEqual(["HEAD~1", "given by --base"]);
+  expect(found(name, { given: dir })).toEqual([dir, "given by --base"]);
+  expect(() => found(name, { given: "v9" })).toThrow(
+    '--base "v9" is neither a folder nor a commit',
+  );
 });

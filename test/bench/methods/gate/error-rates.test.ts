@@ -1,5 +1,5 @@
-// How often change points are wrong, and how soon they are found, on made-up histories. The table
-// in docs/gate-history.md is what the last test measures.
+// Measures, on simulated histories, how often a change point is a false alarm and how soon a real
+// change is found. The last test measures the table in docs/gate-history.md.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -22,14 +22,17 @@ const OURS: ChangePointSettings = {
   likeOtava: false,
 };
 const OTAVA = { ...OURS, maxP: 0.001, minMagnitude: 0, minSegment: 1, likeOtava: true };
-/** Values before the change, and how long it is looked for after it. */
+/**
+ * The number of values before the change, and the maximum number after it in which to detect the
+ * change.
+ */
 const BEFORE = 40;
 const AFTER_MAX = 30;
 
 interface Noise {
-  /** Standard deviation as a part of the level. */
+  /** The standard deviation, as a fraction of the level. */
   readonly deviation: number;
-  /** How many of the values are twice what they should be. */
+  /** The fraction of values that are doubled, as outliers. */
   readonly doubled: number;
 }
 
@@ -42,7 +45,7 @@ function valuesOf({ deviation, doubled }: Noise, seed: number): Values {
   return (length, level = 1) => Array.from({ length }, () => level * one());
 }
 
-/** Of so many histories without a change, the part in which one is found. */
+/** Returns the fraction of `count` histories without a change in which a change point is found. */
 function falseRate(values: Values, length: number, count: number, settings: ChangePointSettings) {
   let wrong = 0;
   for (let i = 0; i < count; i++) {
@@ -51,7 +54,10 @@ function falseRate(values: Values, length: number, count: number, settings: Chan
   return wrong / count;
 }
 
-/** Of so many histories without a change, the part in which any of 100 judgements is an alarm. */
+/**
+ * Returns the fraction of `count` histories without a change in which any of 100 successive
+ * evaluations raises an alarm.
+ */
 function alarmRate(values: Values, count: number, settings: ChangePointSettings): number {
   let alarmed = 0;
   for (let i = 0; i < count; i++) {
@@ -79,7 +85,10 @@ function metricOf(value: number, day: number): StoredMetric {
   };
 }
 
-/** How many values on the new level it takes until the change is found, sorted. */
+/**
+ * Returns, for each of `count` histories, how many values at the new level are needed to find the
+ * change, in ascending order.
+ */
 function delays(values: Values, step: number, count: number, settings: ChangePointSettings) {
   const found = Array.from({ length: count }, () => {
     const series = values(BEFORE);
@@ -93,20 +102,20 @@ function delays(values: Values, step: number, count: number, settings: ChangePoi
   return found.sort((a, b) => a - b);
 }
 
-test("noise alone is rarely a change, and a change of a tenth is found soon", () => {
+test("noise alone is rarely reported as a change, and a 10 % change is found soon", () => {
   const values = valuesOf({ deviation: 0.05, doubled: 0 }, 1);
   expect(falseRate(values, 50, 200, OURS)).toBeLessThanOrEqual(0.01);
   const found = delays(values, 1.1, 20, OURS);
   expect(found[10]).toBeLessThanOrEqual(7);
 });
 
-test("outliers cause few false alarms, and hardly delay a change of a fifth", () => {
+test("outliers cause few false alarms, and hardly delay finding a 20 % change", () => {
   const values = valuesOf({ deviation: 0.05, doubled: 0.03 }, 1);
   expect(falseRate(values, 100, 300, OURS)).toBeLessThanOrEqual(0.01);
   expect(delays(values, 1.2, 20, OURS)[18]).toBeLessThanOrEqual(5);
 });
 
-test("a series that alternates between two modes is rarely a change", () => {
+test("a series that alternates between two modes is rarely reported as a change", () => {
   const values = valuesOf({ deviation: 0.05, doubled: 0.25 }, 1);
   expect(falseRate(values, 50, 300, OURS)).toBeLessThanOrEqual(0.02);
 });
@@ -136,7 +145,7 @@ function tableRow(name: string, noise: Noise, settings: ChangePointSettings): st
 }
 
 const PAGE = new URL("../../../../docs/gate-history.md", import.meta.url);
-test.runIf(isNightly)("the error rates on the page are what is measured (nightly)", () => {
+test.runIf(isNightly)("the documented error rates match the measured ones (nightly)", () => {
   const table = ROWS.map((row) => tableRow(...row)).join("\n");
   const page = fs.readFileSync(PAGE, "utf8").split("\n");
   expect(page.filter((line) => /^\| \d+ %/.test(line)).join("\n")).toBe(table);

@@ -26,10 +26,10 @@ function judged(base: RunSet, head: RunSet, ...wanted: string[]) {
   });
 }
 
-describe("a verdict", () => {
+describe("evaluateRunSets", () => {
   const base = makeRunSet({ seed: 1, runs: 10 });
 
-  test("a fifth slower has regressed, a fifth quicker has improved", () => {
+  test("20 % slower is a regression, and 20 % faster is an improvement", () => {
     const slower = judged(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 }));
     expect(slower.metrics.map(({ verdict }) => verdict)).toEqual(["regressed", "regressed"]);
     expect(slower.verdict).toBe("regressed");
@@ -37,7 +37,7 @@ describe("a verdict", () => {
     expect(quicker.verdict).toBe("improved");
   });
 
-  test("the same again is unchanged, and so is a certain change that is too small to count", () => {
+  test("an equal result is unchanged, and so is a significant but tiny change", () => {
     expect(judged(base, makeRunSet({ seed: 3, runs: 10 })).verdict).toBe("unchanged");
     const quiet = { runs: 10, noise: 0.002 };
     const small = judged(
@@ -48,7 +48,7 @@ describe("a verdict", () => {
     expect(small.verdict).toBe("unchanged");
   });
 
-  test("what came with head is new, and held against its limits", () => {
+  test("a metric that only head has is new, and is checked against its limits", () => {
     const head = makeRunSet({ seed: 3, runs: 10 });
     const added = head.metrics.map((metric) => {
       const of = "mine readrandom";
@@ -61,28 +61,30 @@ describe("a verdict", () => {
       const { verdict, metrics } = evaluateRunSets(was, more, { ...options, wanted: given });
       return [verdict, metrics.map((metric) => metric.verdict)];
     };
-    // It takes nothing from the error that the others may have.
+    // New metrics do not use up any of the error rate that the compared metrics share.
     expect(judgedNew(base)).toEqual(["unchanged", ["unchanged", "unchanged", "new", "new"]]);
     const nothing = { ...base, metrics: [] };
     expect(judgedNew(nothing, "mine p99")).toEqual(["new", ["new"]]);
     expect(judgedNew(nothing, "mine p99 < 1 ns")).toEqual(["regressed", ["regressed"]]);
     expect(judgedNew(nothing, "mine p99 < 1 s")).toEqual(["unchanged", ["unchanged"]]);
-    expect(() => judged(nothing, more)).toThrow("has no runs");
+    expect(() => judged(nothing, more)).toThrow("has no usable runs");
   });
 
-  test("too few runs: it says how many would do", () => {
+  test("with too few runs, reports how many are needed", () => {
     const few = judged(base, makeRunSet({ seed: 2, runs: 3, slowdown: 2 }));
     expect(few.verdict).toBe("insufficient");
-    // Two metrics share the error of 0.01: 6 runs a side reach a p of 0.0022, 5 of 0.0079.
+    // Two metrics share the error rate of 0.01. Six runs per side can reach a p of 0.0022, but five
+    // only 0.0079.
     expect(few.metrics[0]!.runsNeeded).toBe(6);
   });
 
-  test("runs that scatter widely say nothing, and not that all is well", () => {
+  test("runs that scatter widely are insufficient, not a pass", () => {
     const wild = { runs: 8, noise: 1.5 };
     const found = judged(makeRunSet({ seed: 1, ...wild }), makeRunSet({ seed: 2, ...wild }));
     expect(found.verdict).toBe("insufficient");
-    expect(found.metrics[0]!.reason).toContain("differ so much");
-    // One figure of several, unless it was asked for.
+    expect(found.metrics[0]!.reason).toContain("vary too much");
+    // One noisy metric among several does not affect the verdict, unless it was explicitly
+    // requested.
     const steady = makeRunSet({ seed: 1, runs: 8 });
     const mixed = {
       ...steady,
@@ -92,7 +94,7 @@ describe("a verdict", () => {
     expect(judged(mixed, mixed, "p99").verdict).toBe("insufficient");
   });
 
-  test("so do runs that may hide twice the speed", () => {
+  test("runs that could hide a twofold speed-up are insufficient", () => {
     const atRates = (values: number[]): RunSet => ({
       ...base,
       metrics: [{ ...base.metrics[0]!, values }],
@@ -104,7 +106,7 @@ describe("a verdict", () => {
     expect(verdict).toBe("insufficient");
   });
 
-  test("what is likely and not certain is neither a pass nor an alarm", () => {
+  test("a likely but not significant regression is neither a pass nor an alarm", () => {
     const [one, two] = [
       [10, 11, 12, 13, 14, 15, 16, 17],
       [13.2, 14.2, 15.2, 16.2, 17.2, 18.2, 19.2, 20.2],
@@ -121,12 +123,12 @@ describe("a verdict", () => {
     expect(judged(withTimes(two), withTimes(one)).verdict).toBe("unchanged");
   });
 
-  test("a limit holds whatever the base was; a change of its own may be allowed", () => {
+  test("a limit applies regardless of base, and `within` sets the allowed change", () => {
     const same = makeRunSet({ seed: 3, runs: 10 });
     expect(judged(base, same, "p99 < 1 us").verdict).toBe("regressed");
     expect(judged(base, same, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
     expect(parseMetricRequest("p99 > 5")).toBeUndefined();
-    // Alone it asks nothing of the base, and little of the number of runs.
+    // A limit alone needs no comparison with base, so a single run is enough.
     const one = makeRunSet({ seed: 3, runs: 1 });
     expect(judged(one, one, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
     expect(judged(one, one, "p99 < 1 s within 5 %").verdict).toBe("insufficient");
@@ -147,7 +149,9 @@ describe("a verdict", () => {
     expect(judged(base, slower, strict, loose).verdict).toBe("regressed");
   });
 
-  /** A rate by run; the metric before it says how it came to be. */
+  /**
+   * Creates a run set with one throughput metric per argument, each holding the rate of every run.
+   */
   const rates = (...values: number[][]): RunSet => ({
     ...base,
     metrics: values.map((each, i) => {
@@ -156,9 +160,9 @@ describe("a verdict", () => {
     }),
   });
 
-  test("what one metric alone would show is not enough among several", () => {
+  test("a change that is significant alone may not be among several metrics", () => {
     const low = [10, 11, 12, 13, 14, 15, 16, 17];
-    // p is 0.005 alone, and counts fourfold with three others that are equal.
+    // p is 0.005 alone, and is multiplied by four when there are three more, unchanged metrics.
     const high = [13.5, 15.5, 17.5, 18.5, 19.5, 20.5, 21.5, 22.5];
     const alone = judged(rates(low), rates(high));
     expect([alone.verdict, alone.metrics[0]!.p.toFixed(3)]).toEqual(["improved", "0.005"]);
@@ -166,7 +170,7 @@ describe("a verdict", () => {
     expect([among.verdict, among.metrics[0]!.adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
   });
 
-  test("with many ties an interval may reach to no change: then there is none", () => {
+  test("reports no change if ties make the interval include a ratio of 1", () => {
     const ones = Array.from({ length: 10 }, () => 1);
     const found = judged(rates([...ones.slice(3), 2, 2, 2].map((x) => 3 - x)), rates(ones));
     expect(found.metrics[0]!.p).toBeLessThan(0.01);
@@ -174,21 +178,21 @@ describe("a verdict", () => {
     expect(found.verdict).not.toBe("regressed");
   });
 
-  test("a head that lost runs does not pass, whatever the others say", () => {
+  test("a head with unusable runs does not pass, whatever its other runs show", () => {
     const lost = { leftOut: ["lsm readrandom, run 3: it failed"] };
     const found = judged(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
     expect(found.verdict).toBe("insufficient");
-    expect(found.notes.join()).toContain("head has lost more runs than base");
+    expect(found.notes.join()).toContain("head has more unusable runs than base");
     expect(judged(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
   });
 
-  test("what the experiment of head wants gated is gated", () => {
+  test("gates the metrics that the `gate` setting of head's experiment lists", () => {
     const head = makeRunSet({ seed: 3, runs: 10, over: { gate: ["p99 < 1 µs"] } });
     const { verdict, metrics } = judged(base, head);
     expect([verdict, metrics.length]).toEqual(["regressed", 1]);
   });
 
-  test("other machines and other conditions are refused, or told", () => {
+  test("different machines or conditions are rejected, or reported if allowed", () => {
     const other = makeRunSet({ seed: 3, runs: 10, over: { machine: { CPU: "two" } } });
     expect(() => judged(base, other)).toThrow("CPU: one in base, two in head");
     const options = { rules: DEFAULT_RULES, allowDifferent: true, wanted: undefined };
@@ -202,13 +206,13 @@ describe("a verdict", () => {
   });
 });
 
-describe("operations that failed, as faults make them fail", () => {
+describe("operations that failed because of injected faults", () => {
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
   const setOf = (over: Partial<Row>) => {
     const rows = [1, 2, 3, 4].map((run) => makeRow({ run, over: { ...over, faults } }));
     return toRunSet(makeResult(rows));
   };
-  /** As the version before saved it. */
+  /** Creates a baseline in the previous version's format, which has no `failed` field. */
   const oldBaseline = (over: Partial<Row>) => {
     const { groups, ...facts } = JSON.parse(formatBaseline(setOf(over)));
     const old = groups.map(({ failed: _, ...group }: { failed: string }) => group);
@@ -231,21 +235,27 @@ describe("operations that failed, as faults make them fail", () => {
     ["new baseline, with", ["old, with", "old baseline"]],
     ["new, without", ["old, with"]],
     ["old, with", ["old, without", "new, without", "new, with"]],
-  ] as const)("%s errors: what counts them as speed is refused, whatever the side", (one, no) => {
-    for (const [name, other] of Object.entries(sets)) {
-      const isRefused = (no as readonly string[]).includes(name);
-      for (const [base, head] of [
-        [sets[one], other],
-        [other, sets[one]],
-      ] as const) {
-        if (isRefused) expect(() => judged(base, head), name).toThrow("count as speed");
-        else if (!name.startsWith("new baseline")) expect(() => judged(base, head)).not.toThrow();
+  ] as const)(
+    "%s errors: is not compared, as base or head, with a set that counts failures differently",
+    (one, no) => {
+      for (const [name, other] of Object.entries(sets)) {
+        const isRefused = (no as readonly string[]).includes(name);
+        for (const [base, head] of [
+          [sets[one], other],
+          [other, sets[one]],
+        ] as const) {
+          if (isRefused)
+            expect(() => judged(base, head), name).toThrow(
+              /(excluded from|included in) throughput/,
+            );
+          else if (!name.startsWith("new baseline")) expect(() => judged(base, head)).not.toThrow();
+        }
       }
-    }
-  });
+    },
+  );
 });
 
-test("properties of an experiment's workloads are part of how it was measured", () => {
+test("run sets with different workload properties are not compared", () => {
   const config = (readproportion: string) => ({
     config: { workload: [{ name: "workloada", properties: { readproportion } }] },
   });
@@ -255,10 +265,10 @@ test("properties of an experiment's workloads are part of how it was measured", 
   expect(() => judged(reads!, writes!)).toThrow("workload properties");
 });
 
-describe("the runs of a result", () => {
+describe("toRunSet", () => {
   const rows = [1, 2, 3, 4].map((run) => makeRow({ run, opsPerSec: 1000 * run }));
 
-  test("a run that failed in part, or was interrupted, does not count", () => {
+  test("excludes a run that had errors or was interrupted", () => {
     const broken = [{ ...rows[0]!, errors: 3 }, { ...rows[1]!, partial: true }, rows[2]!, rows[3]!];
     const { metrics, leftOut } = toRunSet(makeResult(broken));
     expect(metrics[0]).toMatchObject({ name: "hashlog workloada opsPerSec", values: [3000, 4000] });
@@ -268,7 +278,7 @@ describe("the runs of a result", () => {
     ]);
   });
 
-  test("a baseline is the same in a tenth of the room", () => {
+  test("a baseline preserves the metrics in under a tenth of the result's size", () => {
     const result = makeResult(rows);
     const set = toRunSet(result);
     const text = formatBaseline(set);
@@ -279,10 +289,10 @@ describe("the runs of a result", () => {
     );
     expect(judged(set, again).metrics[0]!.medians).toEqual([2500, 2500]);
     const inMs = { ...JSON.parse(text), latencyUnit: "ms" };
-    expect(() => parseBaseline(inMs, "baseline.json")).toThrow("latencies in ms, not in ns");
+    expect(() => parseBaseline(inMs, "baseline.json")).toThrow("latencies must be in ns, got ms");
   });
 
-  test("no more than five metrics are gated unless they are named, and the rest is told", () => {
+  test("gates at most five metrics unless they are named, and lists the rest", () => {
     const benchmarks = ["a", "b", "c", "d", "e", "f", "g"];
     const many = benchmarks.flatMap((benchmark) =>
       [1, 2].map((run) => makeRow({ benchmark, run })),
@@ -296,7 +306,7 @@ describe("the runs of a result", () => {
   });
 });
 
-test("what CI shows: Markdown, a test report, annotations", () => {
+test("an evaluation is formatted for CI as Markdown, JUnit XML and annotations", () => {
   const few = makeRunSet({ seed: 2, runs: 10, slowdown: 1.5 });
   const judgement = judged(makeRunSet({ seed: 1, runs: 10 }), few);
   expect(formatGateMarkdown(judgement)).toMatch(/^### ❌ regressed: lsm readrandom opsPerSec -3\d/);
@@ -306,7 +316,7 @@ test("what CI shows: Markdown, a test report, annotations", () => {
   expect(first).toContain("%25");
 });
 
-test("figures of a cluster that ran already compare with saved ones, which name a cache", () => {
+test("a remote cluster's conditions name the cache size, as saved baselines do", () => {
   const [metric] = toRunSet(makeResult([makeRow({ over: { target: "remote" } })])).metrics;
   expect(metric!.conditions).toContain("cache 64.0\u202fMiB");
 });

@@ -1,4 +1,4 @@
-// The gate on generated rows whose speed, compaction debt, memory and errors are known.
+// Tests the gate on generated rows whose speed, compaction debt, memory and errors are known.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -48,7 +48,10 @@ const ROW: Row = { ...makeRow({ intervals: 1, warmupIntervals: 0 }), intervals: 
 const [READ] = ROW.perOperation;
 
 interface Version {
-  /** Milliseconds per operation, paid at once and later. */
+  /**
+   * Milliseconds per operation: `nowMs` is spent during the run, and `laterMs` in compactions
+   * afterwards.
+   */
   readonly nowMs?: number;
   readonly laterMs?: number;
   readonly memoryBytes?: number;
@@ -110,7 +113,7 @@ async function gateAb(version: (side: Side, count: number) => Version, ...texts:
 
 const listGated = ({ metrics }: GateEvaluation) => metrics.map(({ head }) => head.metricName);
 const save = (set: RunSet) => parseBaseline(JSON.parse(formatBaseline(set)), "baseline.json");
-/** Returns what an earlier release would have kept. */
+/** Keeps only the speed metrics, which are all that earlier releases stored. */
 const keepSpeed = (set: RunSet): RunSet => {
   return { ...set, metrics: set.metrics.filter(({ metricName }) => isSpeedMetric(metricName)) };
 };
@@ -124,28 +127,28 @@ const base = measure(1, EAGER);
 describe("a benchmark that writes", () => {
   test.each([
     ["postpones compactions", POSTPONING, "unchanged"],
-    ["postpones more than it saves", LAZY, "regressed"],
+    ["postpones more work than it saves", LAZY, "regressed"],
     ["only compacts more slowly", { laterMs: 1 }, "regressed"],
     ["is faster", { nowMs: 0.5 }, "improved"],
-    ["postpones, and is faster in all", { nowMs: 0.1, laterMs: 0.4 }, "improved"],
-  ])("a commit that %s", async (_, version, verdict) => {
+    ["postpones compactions, but is faster overall", { nowMs: 0.1, laterMs: 0.4 }, "improved"],
+  ])("gets the right verdict for a commit that %s", async (_, version, verdict) => {
     expect(gate(base, measure(2, version)).verdict).toBe(verdict);
     expect(gate(save(base), save(measure(2, version))).verdict).toBe(verdict);
     expect((await gateAb((side) => (side === "base" ? EAGER : version))).verdict).toBe(verdict);
   });
 
-  test("compactions that are never done are no gain, and alone are no alarm", () => {
+  test("unfinished compactions are not an improvement, nor by themselves a regression", () => {
     const never: Version = { nowMs: 0.1, over: () => ({ compactionLeftBytes: 1e9 }) };
     expect(gate(base, measure(2, never)).verdict).toBe("insufficient");
     expect(gate(measure(1, never), measure(2, never)).verdict).toBe("unchanged");
   });
 
-  test("a postponing head does not pass because its compactions vary", () => {
+  test("a head that postpones compactions does not pass because they are noisy", () => {
     const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 === 0 ? 5000 : 100 } });
     expect(gate(base, measure(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
   });
 
-  test("postponing is no improvement of a named rate either, but a better tail alone is", () => {
+  test("postponing does not improve even a named rate, but a better tail latency does", () => {
     const named = gate(base, measure(2, POSTPONING), "opsPerSec");
     expect(named.verdict).toBe("unchanged");
     expect(formatGateText(named)).toContain("head postpones compactions");
@@ -158,25 +161,28 @@ describe("a benchmark that writes", () => {
     [2, 6],
     [5, 7],
     [7, 7],
-  ])("of %i benchmarks no metric is displaced, and %i runs suffice", (count, runs) => {
-    const benchmarks = [..."abcdefg"].slice(0, count);
-    const [one, two] = [1, 2].map((nowMs) => measure(nowMs, { nowMs, benchmarks, runs }));
-    const before = gate(keepSpeed(one!), keepSpeed(two!));
-    const after = toGateDocument(gate(one!, two!)).metrics;
-    expect(before.verdict).toBe("regressed");
-    expect(after.slice(0, before.metrics.length)).toEqual(toGateDocument(before).metrics);
-    expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
-      benchmarks.slice(0, 5).map((name) => `db ${name} settledOpsPerSec`),
-    );
-  });
+  ])(
+    "with %i benchmarks, settledOpsPerSec displaces no metric, and %i runs suffice",
+    (count, runs) => {
+      const benchmarks = [..."abcdefg"].slice(0, count);
+      const [one, two] = [1, 2].map((nowMs) => measure(nowMs, { nowMs, benchmarks, runs }));
+      const before = gate(keepSpeed(one!), keepSpeed(two!));
+      const after = toGateDocument(gate(one!, two!)).metrics;
+      expect(before.verdict).toBe("regressed");
+      expect(after.slice(0, before.metrics.length)).toEqual(toGateDocument(before).metrics);
+      expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
+        benchmarks.slice(0, 5).map((name) => `db ${name} settledOpsPerSec`),
+      );
+    },
+  );
 
-  test("a benchmark that only reads is gated as before", () => {
+  test("a read-only benchmark is gated on opsPerSec, p99 and p50 only", () => {
     const rows = [1, 2].map((run) => ({ ...ROW, run, perOperation: [READ!] }));
     const set = toRunSet(makeResult(rows));
     expect(listGated(gate(set, set))).toEqual(["opsPerSec", "p99", "p50"]);
   });
 
-  test("an old baseline is compared as before, with a note", () => {
+  test("a baseline without settledOpsPerSec is compared on speed only, with a note", () => {
     const found = gate(save(keepSpeed(base)), measure(2, LAZY));
     expect([found.verdict, listGated(found)]).toEqual(["improved", ["opsPerSec", "p99", "p50"]]);
     expect(found.notes.join()).toContain("base has no settledOpsPerSec");
@@ -184,7 +190,7 @@ describe("a benchmark that writes", () => {
 });
 
 describe("a named metric", () => {
-  test("doubled memory fails only where it is named, in every output", () => {
+  test("fails for doubled memory only if memory is named, in every output format", () => {
     const head = measure(2, { memoryBytes: 2e8 });
     expect(gate(base, head).verdict).toBe("unchanged");
     expect(gate(base, head, "fillrandom").metrics).toHaveLength(7);
@@ -198,20 +204,23 @@ describe("a named metric", () => {
     expect(gate(head, head, "memory < 150 MB").verdict).toBe("regressed");
   });
 
-  test.each(METRICS)("$name has its direction, by every name", (metric) => {
-    const { name, unit, aliases, better } = metric;
-    const [low, high] = [0.1, 0.2].map((value): RunSet => {
-      const values = [1, 2, 3, 4, 5, 6].map((run) => value + run / 1000);
-      const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, metricName: name, unit };
-      return save({ ...base, metrics: [{ ...runs, values }] });
-    });
-    for (const each of [name, ...aliases]) {
-      const { verdict } = gate(low!, high!, `${each} within 20 %`);
-      expect(verdict, each).toBe(better === "lower" ? "regressed" : "improved");
-    }
-  });
+  test.each(METRICS)(
+    "$name is compared in the right direction, under each of its aliases",
+    (metric) => {
+      const { name, unit, aliases, better } = metric;
+      const [low, high] = [0.1, 0.2].map((value): RunSet => {
+        const values = [1, 2, 3, 4, 5, 6].map((run) => value + run / 1000);
+        const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, metricName: name, unit };
+        return save({ ...base, metrics: [{ ...runs, values }] });
+      });
+      for (const each of [name, ...aliases]) {
+        const { verdict } = gate(low!, high!, `${each} within 20 %`);
+        expect(verdict, each).toBe(better === "lower" ? "regressed" : "improved");
+      }
+    },
+  );
 
-  test("a statistic of the engine may not change either way, and takes two limits", () => {
+  test("from stats fails on a change in either direction, and accepts two limits", () => {
     const [few, many] = [10, 20].map((files) => measure(1, { over: () => ({ stats: { files } }) }));
     expect(gate(save(few!), many!, "stats.files").verdict).toBe("regressed");
     expect(gate(many!, few!, "stats.files").verdict).toBe("regressed");
@@ -219,17 +228,17 @@ describe("a named metric", () => {
     expect(gate(few!, few!, "stats.files < 30", "stats.files > 11").verdict).toBe("regressed");
   });
 
-  test("does not pass if one side lacks it", () => {
+  test("does not pass if it is missing on one side", () => {
     const old = keepSpeed(base);
     const found = gate(old, base, "p99", "memory");
     expect(found.verdict).toBe("insufficient");
     expect(formatGateText(found)).toContain("base has no peakAnonymousBytes");
     expect(gate(base, old, "memory < 1 GB").verdict).toBe("insufficient");
     expect(gate(old, base, "memory < 1 GB").verdict).toBe("unchanged");
-    expect(() => gate(old, old, "p99", "memory")).toThrow('no metric is "memory"');
+    expect(() => gate(old, old, "p99", "memory")).toThrow('no metric matches "memory"');
   });
 
-  test("does not pass if it is unusable in a run, which the speed survives", () => {
+  test("does not pass if it is unusable in one run, while speed is still compared", () => {
     const over = (run: number) => ({
       stats: { writeAmplification: 3, compactionDebtBytes: run === 4 ? 1e9 : 0 },
     });
@@ -250,7 +259,7 @@ describe("a named metric", () => {
     ["memory fillrandom p99", ["p99"], undefined],
     ["p99 memory < 5 ms", ["p99"], undefined],
     ["memory memory", ["peakAnonymousBytes"], undefined],
-  ])("with the engine memory: %s", (text, gated, reading) => {
+  ])("is distinguished from the engine named memory: %s", (text, gated, reading) => {
     const set = measure(1, { over: () => ({ engine: "memory" }) });
     const found = gate(set, set, text);
     expect(listGated(found)).toEqual(gated);
@@ -258,12 +267,12 @@ describe("a named metric", () => {
   });
 
   test.each([
-    ["p99 = 5 ms", "= is only for errors = 0"],
-    ["errors = 1", "= is only for errors = 0"],
-    ["availability < 99 %", "its limit needs >"],
+    ["p99 = 5 ms", "= is allowed only in errors = 0"],
+    ["errors = 1", "= is allowed only in errors = 0"],
+    ["availability < 99 %", "its limit must use >"],
     ["staleReads < 5", "write 5 %"],
-    ["cpu < 5 MB", "which has the units ns"],
-  ])("%s is refused", (text, reason) => {
+    ["cpu < 5 MB", "the supported units are ns"],
+  ])("is rejected if invalid: %s", (text, reason) => {
     expect(parseMetricRequest(text)).toBeUndefined();
     expect(explainInvalidMetric(text)).toContain(reason);
   });
@@ -302,9 +311,9 @@ describe("a metric with zeros", () => {
   });
 });
 
-describe("a head that is faster by other work is not improved", () => {
-  test("rows that are not comparable, also if only one run of gate ab has them", async () => {
-    const over = () => ({ incomparable: "it found 0 keys, and others 400" });
+describe("a head that is faster because it does different work is not an improvement", () => {
+  test("when its rows are not comparable, even in only one run of gate ab", async () => {
+    const over = () => ({ incomparable: "it found 0 keys, whereas other stores found 400" });
     const found = gate(base, measure(2, { nowMs: 0.1, over }));
     expect(found.verdict).toBe("insufficient");
     expect(found.notes.join()).toContain("it found 0 keys");
@@ -314,15 +323,17 @@ describe("a head that is faster by other work is not improved", () => {
     expect(trial.verdict).toBe("insufficient");
   });
 
-  test("reads that find no key, with no other store in the result", () => {
+  test("when its reads find no keys, even with no other store in the result", () => {
     const blind = measure(2, { nowMs: 0.1, over: readOnly(0) });
     const found = gate(save(measure(1, { over: readOnly(1) })), blind);
     expect(found.verdict).toBe("insufficient");
-    expect(found.metrics[0]!.reason).toContain("0 % of the reads found their record, and 100 %");
+    expect(found.metrics[0]!.reason).toContain(
+      "0 % of the reads found their record, compared with 100 %",
+    );
     expect(gate(measure(1, { over: readOnly(0) }), blind).verdict).toBe("improved");
   });
 
-  test("runs that the time limit ended still count", () => {
+  test("but runs that the time limit ended still count", () => {
     const head = measure(2, { nowMs: 0.5, over: () => ({ cutShortOf: ROW.operations }) });
     expect(gate(base, head).verdict).toBe("improved");
   });
@@ -339,7 +350,10 @@ describe("a history", () => {
   afterAll(() => fs.rmSync(dir, { recursive: true }));
   let files = 0;
 
-  /** Stores 14 results, of which the last 5 are of another version. */
+  /**
+   * Writes a history of 14 results, the last 5 of which measure the version `after`, and returns
+   * its path.
+   */
   function record(before: Version, after: Version, keep = (set: RunSet, _: number) => set) {
     const file = path.join(dir, `${files++}.sqlite`);
     const sets = Array.from({ length: 14 }, (_, i) => {
@@ -358,14 +372,14 @@ describe("a history", () => {
 
   test.each([
     ["postponed compactions", EAGER, POSTPONING, "unchanged"],
-    ["more postponed than saved", EAGER, LAZY, "regressed"],
+    ["more work postponed than saved", EAGER, LAZY, "regressed"],
     ["a faster store", EAGER, { nowMs: 0.5 }, "improved"],
     ["no key found", { over: readOnly(1) }, { nowMs: 0.5, over: readOnly(0) }, "insufficient"],
-  ])("%s", (_, before, after, verdict) => {
+  ])("gets the right verdict for: %s", (_, before, after, verdict) => {
     expect(getOverallTrendVerdict(analyze(record(before, after)))).toBe(verdict);
   });
 
-  test("finds doubled memory and the first errors, and draws them in their units", () => {
+  test("reveals doubled memory and new errors, and charts them in their units", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
     const over = (errors: number) => () => ({ faults, errors });
     const file = record({ over: over(0) }, { memoryBytes: 2e8, over: over(3) });
@@ -378,15 +392,15 @@ describe("a history", () => {
     expect(formatTrends(trends)).toContain("  worse between c8 and c9: 0 to 3");
   });
 
-  test("results that lack a metric are compared as before, unless it is named", () => {
+  test("ignores a metric that some results are missing, unless it is named", () => {
     const file = record(EAGER, LAZY, (set, i) => (i < 9 ? keepSpeed(set) : set));
     expect(getOverallTrendVerdict(analyze(file))).toBe("improved");
-    expect(formatTrends(analyze(file))).toContain("9 of 14 results lack it");
+    expect(formatTrends(analyze(file))).toContain("the metric is missing from 9 of 14 results");
     expect(getOverallTrendVerdict(analyze(file, "p99", "memory"))).toBe("insufficient");
-    expect(() => analyze(file, "p99", "lostWrites")).toThrow('is "lostWrites"');
+    expect(() => analyze(file, "p99", "lostWrites")).toThrow('matches "lostWrites"');
   });
 
-  test("earlier releases see only the metrics that they know, and their files are read", () => {
+  test("shows earlier releases only the metrics they know, and reads their files", () => {
     const file = record(EAGER, EAGER);
     using database = new DatabaseSync(file);
     expect(database.prepare("SELECT DISTINCT figure FROM metrics").all()).toHaveLength(7);

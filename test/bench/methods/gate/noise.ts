@@ -1,21 +1,21 @@
-// Runs as a machine gives them: a version measured in turn with another, while the machine drifts
-// and now and then does something else.
+// Simulates the runs of two versions that are measured alternately, on a machine whose speed drifts
+// and that is occasionally busy with other work.
 
 import type { RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import type { Side } from "../../../../bench/methods/gate/trial.ts";
 import type { Random } from "../../../../workloads/random.ts";
 
 export interface Noise {
-  /** Standard deviation between runs, as a fraction; half of its square is drift. */
+  /** The standard deviation between runs, as a fraction. Half of the variance comes from drift. */
   readonly variation: number;
-  /** How often a run takes longer by up to twice its time. */
+  /** The fraction of runs that are outliers, which take up to twice as long. */
   readonly outliers: number;
 }
 
-/** How much of the drift is still there at the next run. */
+/** The fraction of the drift that carries over to the next run. */
 const MEMORY = 0.95;
 
-/** @param slowdown of head: 1.1 takes a tenth longer */
+/** @param slowdown the factor by which head is slower: with 1.1 it takes 10 % longer */
 export function noisyRuns(noise: Noise, slowdown: number, random: Random) {
   const part = noise.variation * Math.SQRT1_2;
   const next = () => random.nextDouble();
@@ -51,9 +51,9 @@ function runOf(figures: {
 }
 
 /**
- * Box and Muller.
+ * Draws a standard normal value with the Box-Muller transform.
  *
- * @param next uniform over 0 (inclusive) to 1 (exclusive)
+ * @param next draws a uniform value from 0 (inclusive) to 1 (exclusive)
  */
 export function normal(next: () => number): number {
   return Math.sqrt(-2 * Math.log(1 - next())) * Math.cos(2 * Math.PI * next());

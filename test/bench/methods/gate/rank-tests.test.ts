@@ -1,4 +1,5 @@
-// The tests behind a verdict, against published tables, other programs, and plain enumeration.
+// Checks the statistical tests behind a verdict against published tables, other programs, and
+// brute-force enumeration.
 
 import { describe, expect, test } from "vitest";
 import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
@@ -21,7 +22,10 @@ const upTo = (count: number, of: (i: number) => number) =>
   Array.from({ length: count }, (_, i) => of(i));
 
 describe("the rank-sum test", () => {
-  /** All ways to deal the pooled values, one by one. */
+  /**
+   * Computes both one-sided p-values by enumerating every way to split the pooled values into two
+   * samples.
+   */
   function enumerated(a: readonly number[], b: readonly number[]): [number, number] {
     const pool = [...a, ...b];
     const uOf = (chosen: readonly number[]) => {
@@ -47,7 +51,7 @@ describe("the rank-sum test", () => {
     return [less / ways, greater / ways];
   }
 
-  test("small samples, with ties and without, are what enumeration gives", () => {
+  test("p-values of small samples, with and without ties, match enumeration", () => {
     const random = seededRandom(7);
     for (let round = 0; round < 40; round++) {
       const values = round % 2 === 0 ? 4 : 1000;
@@ -61,8 +65,9 @@ describe("the rank-sum test", () => {
     }
   });
 
-  test("tables of Mann and Whitney, 1947", () => {
-    // Chances of U up to 0, 1, ... 5, by the size of the smaller sample.
+  test("matches the tables of Mann and Whitney (1947)", () => {
+    // The probability that U is at most 0, 1, ... 5. Each table is for one size of the larger
+    // sample, and has one row per size of the smaller sample.
     const tables: [number, number[][]][] = [
       [
         3,
@@ -88,7 +93,8 @@ describe("the rank-sum test", () => {
         const m = index + 1;
         row.forEach((chance, u) => {
           if (u > n * m) return;
-          // A first sample that beats u of the pairs: one value above so many, the others lowest.
+          // Build a first sample that wins exactly u of the pairs: its first values exceed as many
+          // of the second sample as needed, and the rest are lowest.
           const b = upTo(n, (i) => i + 0.5);
           const a = upTo(m, (i) => -1 - i);
           for (let left = u, i = 0; left > 0; i++, left -= Math.min(left, n))
@@ -100,7 +106,7 @@ describe("the rank-sum test", () => {
     }
   });
 
-  test("samples of hundreds are what R says", () => {
+  test("matches R for samples of several hundred values", () => {
     const one = upTo(500, (i) => 2 * i);
     const two = upTo(600, (i) => 2 * i - 41);
     const three = two.map((value, i) => (i < 30 ? one[i]! : value));
@@ -114,7 +120,7 @@ describe("the rank-sum test", () => {
     expect(mannWhitney(one, one).twoSided).toBe(1);
   });
 
-  test("other small cases that are published", () => {
+  test("matches other published small cases", () => {
     const s1 = [2, 1, 3, 5];
     expect(mannWhitney(s1, [12, 11, 13, 15]).less).toBeCloseTo(0.0142857, 6);
     expect(mannWhitney(s1, [12, 11, 13, 15]).twoSided).toBeCloseTo(0.0285714, 6);
@@ -135,15 +141,18 @@ describe("the rank-sum test", () => {
     expect(mannWhitney([1, -1, -1, -1], [-1, 1, 1, 1]).twoSided).toBeCloseTo(0.485714, 6);
   });
 
-  test("the lowest p by runs a side", () => {
+  test("has the expected lowest possible p for each number of runs per side", () => {
     const lowest = [1, 0.3333, 0.1, 0.02857, 0.00794, 0.00216, 0.000583, 0.000155, 4.11e-5];
     lowest.forEach((p, i) => {
       expect(computeLowestP(i + 1, i + 1) / p).toBeCloseTo(1, 2);
     });
   });
 
-  test("where the exact law ends, the normal one goes on", () => {
-    /** Of so many ratios in their order, which one ends the interval: ratio n is e^(n / 10). */
+  test("switches smoothly from the exact distribution to the normal approximation", () => {
+    /**
+     * Returns the rank, among the sorted pairwise ratios, of the lower end of the interval. Ratio n
+     * is e^(n / 10).
+     */
     const pairsBeyond = (sizeA: number, sizeB: number, tail: number): number => {
       const base = upTo(sizeA, (i) => Math.exp(-i / 10));
       const head = upTo(sizeB, (i) => Math.exp((i * sizeA) / 10));
@@ -156,8 +165,8 @@ describe("the rank-sum test", () => {
   });
 });
 
-describe("the shift", () => {
-  test("is the median ratio, and turns over with its sides", () => {
+describe("the unpaired shift", () => {
+  test("is the median ratio, and is inverted when the sides are swapped", () => {
     const [base, head] = [
       [1, 2, 3, 4, 5, 6],
       [2, 4, 6, 8, 10, 12],
@@ -169,7 +178,7 @@ describe("the shift", () => {
     expect(there.interval![0] * back.interval![1]).toBeCloseTo(1, 12);
   });
 
-  test("its interval leaves out 1 exactly when the test finds a difference", () => {
+  test("has an interval that excludes 1 exactly when the test finds a difference", () => {
     const random = seededRandom(3);
     let found = 0;
     for (let round = 0; round < 300; round++) {
@@ -185,18 +194,18 @@ describe("the shift", () => {
     expect(found).toBeLessThan(270);
   });
 
-  test("too few values have no interval", () => {
+  test("has no interval with too few values", () => {
     expect(computeUnpairedShift([1, 2, 3], [4, 5, 6], 0.05).interval).toBeUndefined();
   });
 });
 
-test("Holm counts the lowest p most, and never turns their order", () => {
+test("Holm's correction scales the lowest p most, and preserves the order", () => {
   expect(adjustHolm([0.01, 0.04, 0.03, 0.005])).toEqual([0.03, 0.06, 0.06, 0.02]);
   expect(adjustHolm([0.9, 0.8])).toEqual([1, 1]);
   expect(adjustHolm([])).toEqual([]);
 });
 
-test("the normal law", () => {
+test("normalCdf matches known values", () => {
   expect(normalCdf(0)).toBe(0.5);
   expect(normalCdf(1.959963984540054)).toBeCloseTo(0.975, 14);
   expect(normalCdf(-3.090232306167813)).toBeCloseTo(0.001, 14);
@@ -204,7 +213,7 @@ test("the normal law", () => {
 });
 
 test.each([
-  // Critical values as every table of the distribution has them.
+  // Critical values from the standard tables of Student's t distribution.
   [1, 12.706, 0.05],
   [2, 4.303, 0.05],
   [3, 5.841, 0.01],
@@ -212,19 +221,20 @@ test.each([
   [10, 4.587, 0.001],
   [30, 2.042, 0.05],
   [120, 2.617, 0.01],
-])("%d degrees of freedom, t %d: p %d", (degreesOfFreedom, t, p) => {
+])("with %d degrees of freedom, t = %d has a two-sided p of %d", (degreesOfFreedom, t, p) => {
   expect(twoSidedP(t, degreesOfFreedom) / p).toBeCloseTo(1, 2);
   expect(twoSidedP(-t, degreesOfFreedom)).toBe(twoSidedP(t, degreesOfFreedom));
 });
 
-test("no difference is no surprise, and an endless one the greatest", () => {
+test("p is 1 for t = 0, and vanishes for an infinite t", () => {
   expect(twoSidedP(0, 7)).toBe(1);
   expect(twoSidedP(Number.POSITIVE_INFINITY, 7)).toBeLessThan(1e-14);
 });
 
-// The test for pairs, against plain enumeration, and what it is for: noise that both sides share.
+// The remaining tests check the paired (signed-rank) test against enumeration, and for its purpose:
+// cancelling noise that both sides share.
 
-/** Every way to give the sizes their signs, one by one. */
+/** Computes the two-sided p-value by enumerating every assignment of signs to the differences. */
 function enumerated(ratios: readonly number[]): number {
   const logs = ratios.map(Math.log).filter((log) => log !== 0);
   const sizes = logs.map(Math.abs);
@@ -243,7 +253,7 @@ function enumerated(ratios: readonly number[]): number {
   return found / 2 ** logs.length;
 }
 
-test("small samples, with ties and without, are what enumeration gives", () => {
+test("p-values of small samples, with and without ties, match enumeration", () => {
   const random = new Random(5);
   for (let round = 0; round < 60; round++) {
     const steps = round % 2 === 0 ? 3 : 1000;
@@ -255,7 +265,7 @@ test("small samples, with ties and without, are what enumeration gives", () => {
   }
 });
 
-test("the lowest p is that of pairs which all point one way", () => {
+test("the paired p is lowest when all pairs differ in the same direction", () => {
   for (const pairs of [1, 4, 8, 20]) {
     const ratios = Array.from({ length: pairs }, (_, i) => 1.1 + i / 100);
     expect(signedRank(ratios)).toBeCloseTo(computeLowestPairedP(pairs), 12);
@@ -263,7 +273,7 @@ test("the lowest p is that of pairs which all point one way", () => {
   expect(signedRank([1, 1, 1])).toBe(1);
 });
 
-test("the interval leaves out 1 exactly when the test finds a difference", () => {
+test("the paired interval excludes 1 exactly when the test finds a difference", () => {
   const random = new Random(9);
   let found = 0;
   for (let round = 0; round < 200; round++) {
@@ -282,7 +292,7 @@ test("the interval leaves out 1 exactly when the test finds a difference", () =>
   expect(found).toBeLessThan(170);
 });
 
-test("a slowdown of a tenth shows through noise of a half that both sides share", () => {
+test("pairing detects a 10 % slowdown under 50 % noise that both sides share", () => {
   const random = new Random(11);
   const shared = Array.from({ length: 12 }, () => {
     return Math.exp(0.5 * normal(() => random.nextDouble()));
@@ -315,6 +325,6 @@ test("a slowdown of a tenth shows through noise of a half that both sides share"
     wanted: undefined,
     allowDifferent: false,
   });
-  expect(found.metrics[0]!.reason).toBe("of some pairs only one run counts");
+  expect(found.metrics[0]!.reason).toBe("some pairs have only one usable run");
   expect(verdictOf(false).verdict).not.toBe("regressed");
 });

@@ -1,6 +1,6 @@
-// Runs that were recorded once, as `gate ab --together` measures them: twelve pairs of the same
-// version, and twelve whose head was a fifth slower (scripts/slowed-engine.ts). Between the runs of
-// a side the rate varied by a factor of two.
+// Uses runs that were recorded with `gate ab --together`: twelve pairs of the same version, and
+// twelve whose head was 20 % slower (scripts/slowed-engine.ts). Between the runs of one side, the
+// rate varied by a factor of two.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -17,11 +17,11 @@ function judged(name: string) {
   return evaluateRunSets(base!, head!, { rules, wanted, allowDifferent: false });
 }
 
-test("the same version twice is unchanged", () => {
+test("the same version on both sides is unchanged", () => {
   expect(judged("same").verdict).toBe("unchanged");
 });
 
-test("a fifth slower has regressed, by about that much", () => {
+test("a head that is 20 % slower has regressed by about that much", () => {
   const { verdict, metrics } = judged("slower");
   expect(verdict).toBe("regressed");
   expect(1 / metrics[0]!.ratio!).toBeGreaterThan(1.1);

@@ -1,4 +1,4 @@
-// Sets of runs made up from a seed: two metrics, with noise as wanted.
+// Generates run sets from a seed, with two metrics and configurable noise.
 
 import type { MetricRuns, RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -9,7 +9,7 @@ export interface SetOptions {
   readonly runs: number;
   /** Standard deviation between runs, as a fraction. */
   readonly noise?: number;
-  /** So many times as slow. */
+  /** The factor by which these runs are slower than the default. */
   readonly slowdown?: number;
   readonly over?: Partial<RunSet>;
   readonly conditions?: readonly string[];
@@ -35,7 +35,7 @@ export function makeRunSet(options: SetOptions): RunSet {
     },
   ];
   return {
-    title: "made up",
+    title: "generated",
     startedAt: "2026-01-31T12:00:00.000Z",
     machine: { CPU: "one" },
     configuration: {},

@@ -1,5 +1,6 @@
-// How often a trial errs, over simulated pairs of versions. By night over as many as docs/gate.md
-// has: `RINGBENCH_NIGHTLY=1 npx vitest run test/bench/methods/gate/trial.test.ts` prints its table.
+// Measures how often `gate ab` reaches a wrong verdict, on simulated pairs of versions. The nightly
+// run uses as many pairs as the table in docs/gate.md, and prints its values: `RINGBENCH_NIGHTLY=1
+// npx vitest run test/bench/methods/gate/trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/evaluation.ts";
@@ -48,32 +49,38 @@ async function count(trials: number, noise: Noise, slowdown: number) {
   return { ...verdicts, runsASide: runs / trials / 2 };
 }
 
-describe("over simulated pairs", () => {
+describe("error rates on simulated pairs of versions", () => {
   const noises = [0.03, 0.05, 0.1, 0.15].map((variation) => ({ variation, outliers: 0.03 }));
   const [same, slower] = isNightly ? [5000, 2000] : [100, 50];
 
-  test.each(noises)("versions without a difference, variation $variation", async (noise) => {
-    const found = await count(same, noise, 1);
-    if (isNightly) console.log("same", noise.variation, JSON.stringify(found));
-    // By day a single alarm would be one of a hundred: as many as are allowed.
-    expect(found.regressed).toBeLessThanOrEqual(0.01 * same);
-    expect(found.unchanged).toBeGreaterThan(0.95 * same);
-  });
+  test.each(noises)(
+    "equal versions rarely raise an alarm, at variation $variation",
+    async (noise) => {
+      const found = await count(same, noise, 1);
+      if (isNightly) console.log("same", noise.variation, JSON.stringify(found));
+      // Regular runs simulate 100 pairs, so at most one false alarm is allowed.
+      expect(found.regressed).toBeLessThanOrEqual(0.01 * same);
+      expect(found.unchanged).toBeGreaterThan(0.95 * same);
+    },
+  );
 
-  test.each(isNightly ? [1.05, 1.1, 1.2, 1.5] : [1.1])("slower %f times", async (slowdown) => {
-    for (const noise of isNightly ? noises : [noises[1]!]) {
-      const found = await count(slower, noise, slowdown);
-      if (isNightly) console.log(slowdown, noise.variation, JSON.stringify(found));
-      if (slowdown < 1.1 || noise.variation > 0.05) continue;
-      expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slower);
-    }
-  });
+  test.each(isNightly ? [1.05, 1.1, 1.2, 1.5] : [1.1])(
+    "detects a slowdown by a factor of %f",
+    async (slowdown) => {
+      for (const noise of isNightly ? noises : [noises[1]!]) {
+        const found = await count(slower, noise, slowdown);
+        if (isNightly) console.log(slowdown, noise.variation, JSON.stringify(found));
+        if (slowdown < 1.1 || noise.variation > 0.05) continue;
+        expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slower);
+      }
+    },
+  );
 });
 
-describe("a round", () => {
+describe("runTrial", () => {
   const quiet: Noise = { variation: 0.02, outliers: 0 };
 
-  test("ends at the first look when all is clear, and a difference must come twice", async () => {
+  test("ends a round at the first check if clear, and confirms a change in a second", async () => {
     const looks: InterimAnalysis[] = [];
     const found = await trial(noisyRuns(quiet, 2, new Random(1)), (look) => looks.push(look));
     expect(found!.verdict).toBe("regressed");
@@ -83,7 +90,7 @@ describe("a round", () => {
     ]);
   });
 
-  test("of pairs goes on until they can tell, with the usual three metrics", async () => {
+  test("continues paired runs until they can decide the three default metrics", async () => {
     for (let seed = 0; seed < 20; seed++) {
       const looks: number[] = [];
       const found = await runTrial({
@@ -97,7 +104,7 @@ describe("a round", () => {
     }
   });
 
-  test("all looks of both rounds together have the error that is allowed", async () => {
+  test("keeps the total error rate of all checks in both rounds at the allowed level", async () => {
     const looks: InterimAnalysis[] = [];
     await trial(noisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)), (look) => {
       looks.push(look);
@@ -107,24 +114,24 @@ describe("a round", () => {
     expect(alphas.reduce((sum, alpha) => sum + alpha) ** 2).toBeCloseTo(DEFAULT_RULES.alpha, 12);
   });
 
-  test("what turns round between the rounds is chance too", async () => {
+  test("attributes a change that reverses between the rounds to chance", async () => {
     const [slow, quick] = [2, 0.5].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
     let runs = 0;
     const found = await trial((side) => (runs++ < 16 ? slow! : quick!)(side));
     expect(found!.verdict).toBe("unchanged");
   });
 
-  test("what only the first round saw is taken for chance, and said", async () => {
+  test("attributes a change in only the first round to chance, and reports that", async () => {
     const [slow, even] = [2, 1].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
     let runs = 0;
     const found = await trial((side) => (runs++ < 16 ? slow! : even!)(side));
     expect(found!.verdict).toBe("unchanged");
     expect(found!.metrics[0]!.reason).toContain(
-      "regressed in the first round and not in the second",
+      "regressed in the first round but not in the second",
     );
   });
 
-  test("one metric that is better does not hide another that is worse", async () => {
+  test("does not let an improved metric hide a regressed one", async () => {
     const verdicts = new Map<string, number>();
     for (let seed = 0; seed < 20; seed++) {
       const runs = noisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
@@ -143,7 +150,7 @@ describe("a round", () => {
     expect(verdicts.get("improved") ?? 0).toBe(0);
   });
 
-  test("runs in the order base, head, head, base; interrupted, it has no verdict", async () => {
+  test("runs base, head, head, base, and has no verdict if interrupted", async () => {
     const sides: string[] = [];
     const measure = noisyRuns(quiet, 1, new Random(1));
     const found = await trial(async (side) => {
@@ -154,7 +161,7 @@ describe("a round", () => {
     expect(sides.slice(0, 8).join(" ")).toBe("base head head base base head head base");
   });
 
-  test("what cannot be compared is told after the first pair", async () => {
+  test("reports incomparable versions after the first pair", async () => {
     const measure = noisyRuns(quiet, 1, new Random(1));
     let runs = 0;
     const found = trial(async (side) => {

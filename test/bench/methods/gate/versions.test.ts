@@ -1,5 +1,6 @@
-// Versions as `gate ab` gets them: folders as they are, commits in worktrees that are gone at the
-// end; and what the gate makes of a pair whose figures are given.
+// Tests how `gate ab` obtains versions: directories are used as they are, and commits are checked
+// out into temporary worktrees. Also tests the gate's verdict for a pair of versions with fixed
+// results.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -20,7 +21,7 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-describe("a checkout", () => {
+describe("Checkout", () => {
   const git = (...words: string[]) => {
     const who = [
       "-c",
@@ -38,7 +39,7 @@ describe("a checkout", () => {
   const make = async (given: string, build?: string, from = "repository") => {
     process.chdir(path.join(dir, from));
     try {
-      const parts = { given, side: "base", parent: path.join(dir, "room") };
+      const parts = { given, side: "base", parent: path.join(dir, "worktrees") };
       const checkout = new Checkout({ ...parts, onStep: () => {} });
       try {
         await checkout.build(build, new AbortController().signal);
@@ -59,7 +60,7 @@ describe("a checkout", () => {
 
   beforeAll(() => {
     fs.mkdirSync(path.join(dir, "repository"));
-    fs.mkdirSync(path.join(dir, "room"));
+    fs.mkdirSync(path.join(dir, "worktrees"));
     git("init", "--quiet");
     for (const version of ["one", "two"]) {
       fs.writeFileSync(path.join(dir, "repository/version"), version);
@@ -70,7 +71,7 @@ describe("a checkout", () => {
     }
   });
 
-  test("a commit is checked out, built, and leaves nothing behind", async () => {
+  test("checks out and builds a commit, and leaves nothing behind", async () => {
     const checkout = await make("HEAD~1", "cat version > built");
     expect(fs.readFileSync(path.join(checkout.dir, "built"), "utf8")).toBe("one");
     expect(fs.readFileSync(path.join(dir, "repository/version"), "utf8")).toBe("two");
@@ -79,13 +80,13 @@ describe("a checkout", () => {
     expect(git("worktree", "list").trim().split("\n")).toHaveLength(1);
   });
 
-  test("it begins where this process is in its own checkout", async () => {
+  test("uses the subdirectory that corresponds to the working directory", async () => {
     const checkout = await make("HEAD", "true", "repository/deep");
     expect(fs.readdirSync(checkout.dir)).toEqual(["file"]);
     close(checkout);
   });
 
-  test("a folder is taken as it is, and stays", async () => {
+  test("uses a directory as it is, and does not remove it", async () => {
     const folder = path.join(dir, "repository");
     const checkout = await make(folder);
     close(checkout);
@@ -93,17 +94,21 @@ describe("a checkout", () => {
     expect(fs.existsSync(folder)).toBe(true);
   });
 
-  test("what is no version, or cannot be built, says so and leaves nothing", async () => {
-    await expect(make("v9")).rejects.toThrow('--base "v9" is no folder and no commit; `git fetch`');
-    await expect(make("--help")).rejects.toThrow("no commit");
-    await expect(make("v9", undefined, "room")).rejects.toThrow("this is no checkout of git");
+  test("reports an unknown version or a failed build, and leaves nothing behind", async () => {
+    await expect(make("v9")).rejects.toThrow(
+      '--base "v9" is neither a folder nor a commit; check the name, or run `git fetch`',
+    );
+    await expect(make("--help")).rejects.toThrow("nor a commit");
+    await expect(make("v9", undefined, "worktrees")).rejects.toThrow(
+      "the working directory is not in a git repository",
+    );
     const failing = make("HEAD", "echo TS2304; exit 3");
-    await expect(failing).rejects.toThrow(/cannot be built: .* ended with 3: TS2304/);
-    expect(fs.readdirSync(path.join(dir, "room"))).toEqual([]);
+    await expect(failing).rejects.toThrow(/cannot build base: .* exited with code 3: TS2304/);
+    expect(fs.readdirSync(path.join(dir, "worktrees"))).toEqual([]);
   });
 });
 
-test("base is measured without the engines that came with head", async () => {
+test("base is measured without the engines that only head has", async () => {
   const [base, head] = ["old", "new"].map((name) => path.join(dir, name)) as [string, string];
   for (const each of [base, head]) {
     fs.mkdirSync(each);
@@ -119,7 +124,7 @@ test("base is measured without the engines that came with head", async () => {
   const all = ["engines", "--engines", "memory,./kept.ts,./added.ts", ...rest];
   expect(await old(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
   expect(await old("engines", "--engines=./added.ts", ...rest)).toBeUndefined();
-  // A slip of the pen is nothing new: the run tells of it.
+  // A misspelled engine does not count as new: it is kept, so that the run reports the error.
   const slip = ["engines", "--engines", "./aded.ts"];
   expect(await old(...slip)).toEqual(slip);
   expect(await old("run", "quorum")).toEqual(["run", "quorum"]);
@@ -127,7 +132,7 @@ test("base is measured without the engines that came with head", async () => {
   expect(builds).toBe(5);
 });
 
-test("every run of an experiment has its own folder, and leaves none", async () => {
+test("every run of an experiment gets its own directory, which is then removed", async () => {
   const file = path.join(dir, "tiny.yaml");
   const workload = "workload: {name: workloadc, records: 50, operations: 200, warmup: 0}";
   fs.writeFileSync(file, `engine: memory\n${workload}\n`);
@@ -137,20 +142,22 @@ test("every run of an experiment has its own folder, and leaves none", async () 
     const set = await measureRun({ dir, args: ["run", file], env: {}, signal });
     rates.push(set!.metrics[0]!.values[0]);
   }
-  // In one folder the second would have gone on where the first ended, and told its figures again.
+  // In a shared directory, the second run would have resumed the first and reported the same
+  // values.
   expect(rates[0]).not.toBe(rates[1]);
   expect(fs.existsSync(path.join(dir, "results"))).toBe(false);
 });
 
-test("a run that fails says why", async () => {
+test("a failed run reports its exit code and error", async () => {
   const words = ["engines", "--engines", "nosuch"];
   const run = measureRun({ dir, args: words, env: {}, signal: new AbortController().signal });
-  await expect(run).rejects.toThrow(/ended with 64 .*nosuch/);
+  await expect(run).rejects.toThrow(/exited with code 64 .*nosuch/);
 });
 
 /**
- * A version whose ringbench prints a result with the rate that it is given, and notes whose turn it
- * was and on which cores: the verdict then follows from figures, on however busy a machine.
+ * The source of a fake ringbench version. It prints a result with the rate in $RATE, and logs which
+ * side ran and on which cores. The verdict therefore depends on fixed values, however busy the
+ * machine is.
  */
 const VERSION = `
 import fs from "node:fs";
@@ -159,14 +166,14 @@ const side = path.basename(process.cwd());
 const linux = fs.existsSync("/proc/self/status");
 const status = linux ? fs.readFileSync("/proc/self/status", "utf8") : "";
 const cores = /^Cpus_allowed_list:\\s*(.*)$/m.exec(status)?.[1];
-fs.appendFileSync("../turns", JSON.stringify({ side, cores }) + "\\n");
-const turn = fs.readFileSync("../turns", "utf8").length;
+fs.appendFileSync("../runs.log", JSON.stringify({ side, cores }) + "\\n");
+const tick = fs.readFileSync("../runs.log", "utf8").length;
 const result = JSON.parse(fs.readFileSync("../result.json", "utf8"));
-for (const row of result.rows) row.opsPerSec = Number(process.env.RATE) * (1 + (turn % 7) / 1000);
+for (const row of result.rows) row.opsPerSec = Number(process.env.RATE) * (1 + (tick % 7) / 1000);
 process.stdout.write(JSON.stringify(result));
 `;
 
-describe("a pair of versions with given figures", () => {
+describe("a pair of versions with fixed results", () => {
   let pair = "";
   const measured = ["engines", "--engines", "memory", "--benchmarks", "readrandom"];
 
@@ -182,30 +189,30 @@ describe("a pair of versions with given figures", () => {
   });
 
   async function compare(headRate: number, ...flags: string[]) {
-    fs.rmSync(path.join(pair, "turns"), { force: true });
+    fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
     const judged = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
     const words = [...versions, ...rates, ...judged, "--", ...measured];
     const { exit, out, err } = await cli("gate", "ab", ...words);
-    const lines = fs.readFileSync(path.join(pair, "turns"), "utf8").trim().split("\n");
+    const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
     const turns = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
     return { exit, err, turns, judgement: JSON.parse(out) };
   }
 
-  test("both run, in turn, and the slower one has regressed in two rounds", async () => {
+  test("run alternately, and a slower head regresses in both rounds", async () => {
     const { exit, err, turns, judgement } = await compare(50_000);
     expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
     expect(judgement.metrics[0].changePercent).toBeCloseTo(-50, 0);
-    expect(judgement.base).toEqual({ version: path.join(pair, "base"), reason: "as --base says" });
-    expect(judgement.notes[0]).toBe(`base is ${pair}/base, as --base says`);
+    expect(judgement.base).toEqual({ version: path.join(pair, "base"), reason: "given by --base" });
+    expect(judgement.notes[0]).toBe(`base is ${pair}/base, given by --base`);
     expect(err).toContain("second round");
     const order = turns.map(({ side }) => side);
     expect(order.slice(0, 4)).toEqual(["base", "head", "head", "base"]);
     expect(order.filter((side) => side === "base")).toHaveLength(order.length / 2);
   });
 
-  test("the same figures on both sides are no change", async () => {
+  test("are unchanged if both report the same rate", async () => {
     const { exit, err, judgement } = await compare(100_000);
     expect([exit, judgement.verdict], err).toEqual([0, "unchanged"]);
     expect(err).not.toContain("second round");
@@ -213,7 +220,7 @@ describe("a pair of versions with given figures", () => {
 
   const hasTaskset = hasProgram(process.env, ["taskset"]);
   const canPin = hasTaskset && hasProc();
-  test.skipIf(!canPin)("both at once share one core (needs taskset, needs /proc)", async () => {
+  test.skipIf(!canPin)("share one core with --together (needs taskset, needs /proc)", async () => {
     const { exit, err, turns, judgement } = await compare(50_000, "--together");
     expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
     expect(new Set(turns.map(({ side }) => side)).size).toBe(2);

@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import { isUndecided, recommendQuorum } from "../../../../bench/methods/quorum/advice.ts";
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 
-/** Each more replica that is waited for costs a millisecond; what is not strict is stale. */
+/**
+ * Creates a row in which each awaited replica adds a millisecond, and reads are stale unless R + W
+ * > N.
+ */
 function rowOf(r: number, w: number): QuorumRow {
   const waits = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
   const fraction = r + w > 3 ? 0 : 0.1;
@@ -32,7 +35,7 @@ const bestOf = (requirements: Parameters<typeof recommendQuorum>[1]): string | u
   return best && `${best.r} ${best.w}`;
 };
 
-test("the one that waits least of those that give what is asked for", () => {
+test("recommends the lowest-latency quorum that meets the requirements", () => {
   expect(bestOf({})).toBe("1 1");
   expect(bestOf({ staleness: 0.12 })).toBe("1 1");
   expect(bestOf({ staleness: 0.01 })).toBe("1 3");
@@ -40,7 +43,7 @@ test("the one that waits least of those that give what is asked for", () => {
   expect(bestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3e6 })).toBeUndefined();
 });
 
-test("what the others lack is said, all of it", () => {
+test("lists every shortfall of each quorum", () => {
   const { checked } = recommendQuorum(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
   const ofPair = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
   expect(ofPair(2, 2)).toEqual([]);
@@ -51,7 +54,7 @@ test("what the others lack is said, all of it", () => {
   ]);
 });
 
-test("where few reads were stale and few were counted, it says how many may be", () => {
+test("reports the upper bound on stale reads when too few reads were counted", () => {
   const row = {
     ...ROWS[0]!,
     staleReadFraction: 0,
@@ -61,15 +64,15 @@ test("where few reads were stale and few were counted, it says how many may be",
   expect(checked[0]!.shortfalls).toEqual([{ kind: "staleness", fraction: 0, atMost: 0.02 }]);
 });
 
-test("reads and writes have limits of their own", () => {
-  // A replica more costs two milliseconds at the 99th percentile.
+test("reads and writes can have separate latency limits", () => {
+  // Each additional replica adds two milliseconds at the 99th percentile.
   expect(bestOf({ staleness: 0.01, readP99Ns: 3e6 })).toBe("1 3");
   expect(bestOf({ staleness: 0.01, writeP99Ns: 3e6 })).toBe("3 1");
   expect(bestOf({ staleness: 0.01, p99Ns: 5e6 })).toBe("2 2");
   expect(bestOf({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
 });
 
-test("what was seen to be fresh is checked with the loss, what is promised is not", () => {
+test("observed freshness is also checked under a failure; guaranteed freshness is not", () => {
   const fresh = { staleReadFraction: 0, staleReadInterval: [0, 0.0001] as [number, number] };
   const loss = { of: ["ap"], staleReadFraction: 0.108, staleReadInterval: [0.1, 0.12] };
   const withLoss = loss as QuorumRow["withLoss"];
@@ -85,17 +88,17 @@ test("what was seen to be fresh is checked with the loss, what is promised is no
   expect(findShortfalls({ ...seen, withLoss: undefined }, 0)).toHaveLength(1);
 });
 
-test("if nothing fits, the one that misses the requirements by least is named", () => {
+test("if no quorum meets the requirements, the nearest one is named", () => {
   const nearestOf = (requirements: Parameters<typeof recommendQuorum>[1]) => {
     const { row, shortfalls } = recommendQuorum(ROWS, requirements).nearest!;
     return [row.r, row.w, ...shortfalls.map(({ kind }) => kind)];
   };
-  // 2 2 takes 4 ms where 3.9 ms are wanted; 1 1 would be stale.
+  // R=2 W=2 takes 4 ms, but the limit is 3.9 ms. R=1 W=1 would return stale reads.
   expect(nearestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([2, 2, "p99", "p99"]);
   expect(recommendQuorum(ROWS, { staleness: 0 }).nearest).toBeUndefined();
 });
 
-test("a limit within the interval of a figure is undecided", () => {
+test("a limit within the interval of a metric is undecided", () => {
   const waits = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
   const row: QuorumRow = {
     ...ROWS[0]!,
@@ -114,15 +117,16 @@ test("a limit within the interval of a figure is undecided", () => {
   ]);
   const shares = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({ staleness, readP99Ns: 5.1e6 }));
   expect(shares.map(verdictOf)).toEqual(["broken", "undecided", "undecided", "kept"]);
-  // What surely breaks another requirement is not undecided.
+  // A quorum that certainly violates another requirement is not undecided.
   expect(verdictOf({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
-  // Fresh reads are promised or not, however few were stale.
+  // A staleness of zero requires a guarantee, so measuring no stale reads does not make it
+  // undecided.
   const fresh: QuorumRow = { ...row, staleReadFraction: 0, staleReadInterval: [0, 0.01] };
   const { nearest } = recommendQuorum([fresh], { staleness: 0 });
   expect(isUndecided(nearest!, { staleness: 0 })).toBe(false);
 });
 
-test("the worse of measurement and prediction decides", () => {
+test("the worse of the measured and the predicted staleness decides", () => {
   const lucky: QuorumRow = { ...ROWS[0]!, staleReadFraction: 0, staleReadInterval: [0, 0.007] };
   const check = (row: QuorumRow, predictedStaleFraction: number, staleness: number) => {
     return recommendQuorum([{ ...row, predictedStaleFraction }], { staleness }).checked[0]!

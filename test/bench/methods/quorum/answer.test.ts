@@ -1,15 +1,19 @@
-// How the answer of `quorum` says what a setting lacks: what was measured, beside what was wanted.
+// Tests how `quorum` describes a setting's shortfall: the measured value, followed by the required
+// one.
 
 import { expect, test } from "vitest";
 import type { QuorumRequirements, Shortfall } from "../../../../bench/methods/quorum/advice.ts";
 import { describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
 
-/** With plain spaces instead of those that keep a figure and its unit in one line. */
+/**
+ * Describes a shortfall, with ordinary spaces in place of the non-breaking ones between a value and
+ * its unit.
+ */
 function plainText(shortfall: Shortfall, requirements: QuorumRequirements): string {
   return describeShortfall(shortfall, requirements).replaceAll(/\s/g, " ");
 }
 
-test("a missed limit stands beside the figure", () => {
+test("a missed latency limit is shown next to the measured value", () => {
   const slow = { kind: "p99", of: "writes", ns: 81.4e6 } as const;
   expect(plainText(slow, { writeP99Ns: 10e6 })).toBe("p99 of writes is 81.4 ms, above 10.0 ms");
   expect(plainText(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
@@ -17,13 +21,13 @@ test("a missed limit stands beside the figure", () => {
   expect(plainText(border, { p99Ns: 10e6 })).toContain("is 10.0 ms, just above 10.0 ms");
   const open = { ...slow, ns: 9.9e6, atMost: 10.4e6 };
   expect(plainText(open, { p99Ns: 10e6 })).toBe(
-    "p99 of writes may be up to 10.4 ms, above 10.0 ms: more --operations tell",
+    "p99 of writes may be up to 10.4 ms, above 10.0 ms (increase --operations to decide)",
   );
 });
 
-test("so does a missed share of stale reads, unless none was allowed", () => {
+test("a missed staleness limit is shown too, unless it is zero", () => {
   const stale = { kind: "staleness", fraction: 0.2101, without: ["ap"] } as const;
-  const seen = "21.01 % of the reads are stale with ap cut off";
+  const seen = "21.01 % of the reads are stale with ap partitioned away";
   expect(plainText(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
   expect(plainText(stale, { staleness: 0 })).toBe(seen);
 });

@@ -1,4 +1,4 @@
-// The method of `quorum`: its plan, and how it continues after an interrupt.
+// Tests the `quorum` method: its plan, and how it resumes after an interrupt.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,10 +18,10 @@ import { cli } from "../../cli/run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-quorum-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** A simulation always gives the same row, so each is executed once for all tests. */
+/** A simulation always yields the same row, so each one runs only once for all tests. */
 const simulated = new Map<string, Row>();
 
-/** @param interruptAt the number of runs that end before the interrupt */
+/** @param interruptAt the number of runs that finish before the interrupt */
 async function sweep(input: object, out?: string, interruptAt?: number) {
   const controller = new AbortController();
   const executed: PlannedRun[] = [];
@@ -56,7 +56,7 @@ describe("an interrupted sweep", () => {
     ...TINY,
     dc: ["a:1", "b:1", "c:1"],
     wan: "10ms",
-    // The paced runs of both questions are equal, since they have 12 clients at most.
+    // The two client counts share their paced runs, because those use at most 12 clients.
     clients: [12, 24],
     readLevel: "ONE",
     writeLevel: "ONE",
@@ -68,7 +68,7 @@ describe("an interrupted sweep", () => {
     complete = await sweep(spec);
   }, 120_000);
 
-  test("continues at any point, and gives the document of an uninterrupted one", async () => {
+  test("resumes from any point, and yields the document of an uninterrupted sweep", async () => {
     const { executed, details, result } = complete;
     expect(details.answers).toHaveLength(2);
     expect(executed.some(({ faults }) => faults.length > 0)).toBe(true);
@@ -84,7 +84,7 @@ describe("an interrupted sweep", () => {
     }
   });
 
-  test("ends with a result that can be published, and that is not replaced", async () => {
+  test("ends with a publishable result, which a later sweep does not overwrite", async () => {
     const out = path.join(dir, "twice");
     await sweep(spec, out, 1);
     await sweep(spec, out, 2);
@@ -96,13 +96,13 @@ describe("an interrupted sweep", () => {
     await expect(sweep(spec, out)).rejects.toThrow(/--out .*twice/);
   });
 
-  test("is not continued by another spec", async () => {
+  test("cannot be resumed with a different spec", async () => {
     const out = path.join(dir, "other");
     await sweep(spec, out, 1);
     await expect(sweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
   });
 
-  test("is not continued after its file of latencies has changed", async () => {
+  test("cannot be resumed after its latency file has changed", async () => {
     const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
     const writeLatencies = (maxMs: number) => {
       const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);
@@ -115,7 +115,7 @@ describe("an interrupted sweep", () => {
     await expect(sweep(ofFile, out)).rejects.toThrow("another experiment");
   });
 
-  test("had planned the first run of each question", async () => {
+  test("starts each client count with the run that --dry-run lists", async () => {
     const args =
       "--dc a:1,b:1,c:1 --wan 10ms --clients 12,24 --records 48 --operations 100 --seed 5";
     const levels = "--read-level ONE --write-level ONE --staleness 1 --survive dc=1";
@@ -128,7 +128,7 @@ describe("an interrupted sweep", () => {
 });
 
 describe("a dry run", () => {
-  test("lists every R and W, and leaves nothing", async () => {
+  test("lists every R and W, and writes no files", async () => {
     const out = path.join(dir, "dry");
     const ran = await cli("quorum", "--n", "2", "--dry-run", "--out", out);
     expect(ran).toMatchObject({ exit: 0, err: "" });
@@ -139,14 +139,15 @@ describe("a dry run", () => {
     expect(fs.existsSync(out)).toBe(false);
   });
 
-  test("says which runs depend on results", async () => {
+  test("lists the runs that depend on earlier results", async () => {
     const args = "--dc a:3,b:3,c:3 --wan 40ms --staleness 0.01 --survive dc=1 --dry-run";
     const { out } = await cli("quorum", ...args.split(" "));
     expect(out).toContain(
-      "their results may add runs\n  LOCAL_ONE for reads and QUORUM for writes\n",
+      "more runs may follow, depending on the results\n  LOCAL_ONE " +
+        "for reads and QUORUM for writes\n",
     );
     expect(out).toMatch(
-      /the results decide on:\n {2}other pairs.*\n.*acknowledged.*\n.*slower run.*\n.*each loss/,
+      /on the results:\n {2}other pairs.*\n.*acknowledged.*\n.*slower rerun.*\n.*each loss/,
     );
   });
 });

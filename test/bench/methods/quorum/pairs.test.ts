@@ -13,8 +13,8 @@ import { clusterOf } from "../../run/runs.ts";
 const THREE = { eu: 3, us: 3, ap: 3 };
 const ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
 
-describe("levels that are tried", () => {
-  test("go on after the loss, and others stand in for those of one data centre", () => {
+describe("the consistency levels to try", () => {
+  test("survive the failure, with substitutes for levels tied to one data centre", () => {
     expect(listSurvivingLevels(THREE, {})).toEqual(ORDER);
     expect(listSurvivingLevels(THREE, { surviveCentres: 1 })).toEqual(ORDER.slice(0, 3));
     expect(listSurvivingLevels(THREE, { surviveNodes: 2 })).toEqual([
@@ -23,16 +23,16 @@ describe("levels that are tried", () => {
     expect(listSurvivingLevels({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
   });
 
-  test("are in the order of what they wait for", () => {
+  test("are sorted by the number of replicas they wait for", () => {
     expect(sortLevels(["ALL", "QUORUM", "ANY", "LOCAL_ONE"])).toEqual([
       ...["ANY", "LOCAL_ONE", "QUORUM", "ALL"],
     ]);
   });
 
-  test("the fastest pair that is fresh enough is never left out", async () => {
+  test("always include the fastest pair that is fresh enough", async () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = new Random(seed);
-      // Whatever waits for more misses no more, and takes longer.
+      // A level that waits for more replicas is never staler, and always slower.
       const rises = ORDER.map(() => [1 + random.nextBelow(9), 1 + random.nextBelow(9)] as const);
       const sum = (level: Level, side: 0 | 1) => {
         return rises
@@ -56,7 +56,7 @@ describe("levels that are tried", () => {
   });
 });
 
-test("each loss is a run that cuts off what it names, each from all others", () => {
+test("each failure to survive is a run that isolates the affected nodes one by one", () => {
   const cluster = clusterOf(1, 1, { nodes: THREE, replicas: THREE });
   const cut = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
   expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[cut("ap")]]);
@@ -68,11 +68,11 @@ test("each loss is a run that cuts off what it names, each from all others", () 
   expect(planLosses(cluster, { staleness: 0 }, 70)).toEqual([]);
 });
 
-test("the levels that keep acknowledged writes begin with the cheapest", () => {
+test("the levels that preserve acknowledged writes are listed cheapest first", () => {
   expect(listDurableLevels(THREE, { surviveCentres: 1 })).toEqual(["QUORUM"]);
   expect(listDurableLevels({ a: 1, b: 1, c: 1 }, { surviveCentres: 1 })).toEqual(["TWO"]);
   expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "LOCAL_QUORUM"]);
-  // No level both keeps writes and accepts them without one of two data centres.
+  // If one of two data centres fails, no level both preserves earlier writes and accepts new ones.
   expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
   expect(listDurableLevels(THREE, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
 });

@@ -7,9 +7,9 @@ import { makeResult, makeRow } from "../../../reports/fixture.ts";
 interface Setting {
   /** The median latency of each run, in microseconds. */
   readonly micros: readonly number[];
-  /** Stale reads among 10,000 in each run. A setting that has them waits for one replica. */
+  /** The number of stale reads among 10,000 in each run. If set, the setting uses R = W = 1. */
   readonly stale?: readonly number[];
-  /** Fields of its last run. */
+  /** Overrides for the row of the setting's last run. */
   readonly last?: Partial<Row>;
 }
 
@@ -35,29 +35,31 @@ function getAdvice(settings: Readonly<Record<string, Setting>>): string {
   return listRunAdvice(makeResult(rows), findRun).at(-1)!;
 }
 
-test("a setting is recommended if it is significantly faster than each other", () => {
+test("a setting is recommended if it is significantly faster than all others", () => {
   expect(
     getAdvice({ slow: { micros: [200, 204, 198] }, fast: { micros: [100, 99, 102] } }),
-  ).toMatch(/: take fast: .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\.$/);
+  ).toMatch(
+    /: Recommended: fast; .* 0\.5\d* times that of slow \(95 % interval: 0\.4\d* to 0\.5\d*\)\.$/,
+  );
 });
 
-test("a lead within the noise is inconclusive, with the runs that would decide", () => {
+test("a lead within the noise is inconclusive, and states the runs needed to decide", () => {
   const advice = getAdvice({
     one: { micros: [100, 115, 90] },
     two: { micros: [112, 104, 108] },
     slow: { micros: [900, 910, 890] },
   });
   expect(advice).toMatch(/inconclusive between one \(.*\) and two \(.*\): about \d+ runs of each/);
-  expect(advice).not.toMatch(/take|slow/);
+  expect(advice).not.toMatch(/Recommended|slow/);
 });
 
 test("equal settings are equivalent, and neither is recommended", () => {
   const advice = getAdvice({ one: { micros: [100, 101, 99] }, two: { micros: [101, 101, 100] } });
   expect(advice).toMatch(/shared by one .* and two .*, which are equivalent \(within 5 %\)/);
-  expect(advice).not.toContain("take");
+  expect(advice).not.toContain("Recommended");
 });
 
-test("one run of each decides nothing", () => {
+test("a single run per setting is inconclusive", () => {
   expect(getAdvice({ one: { micros: [100] }, two: { micros: [200] } })).toMatch(
     /inconclusive between .*: more runs are needed/,
   );
@@ -72,17 +74,17 @@ test.each([
     fast: { micros: [100, 99, 102] },
     slow: { micros: [200, 204, 198] },
   });
-  expect(advice).toContain("take fast: ");
+  expect(advice).toContain("Recommended: fast; ");
   expect(advice).toContain(`Not compared: broken (${reason}).`);
 });
 
-test("without fresh reads, the fewest stale ones must be significant too", () => {
+test("if no setting has fresh reads, the lowest stale fraction must be significant", () => {
   const micros = [100, 100, 100];
   const one = { micros, stale: [500, 620, 410] };
   expect(getAdvice({ one, two: { micros, stale: [560, 480, 590] } })).toMatch(
-    /may miss writes, and the lowest share is inconclusive between one .* and two/,
+    /allows stale reads, and the lowest stale fraction is inconclusive between one .* and two/,
   );
   expect(getAdvice({ one, two: { micros, stale: [4000, 4300, 3900] } })).toMatch(
-    /may miss writes, least with one: 5\.00 % of them did\.$/,
+    /allows stale reads; one has the fewest, at 5\.00 % \(measured\)\.$/,
   );
 });

@@ -14,12 +14,18 @@ import { VirtualTime } from "../../virtual-time.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-method-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-/** The time of each reading of the clock. It makes any engine far slower than a plan expects. */
+/**
+ * The virtual time that each clock reading takes. It makes any engine far slower than the plan
+ * expects.
+ */
 const READING_NS = 5e6;
 
 type Observe = (event: BenchEvent, interrupt: () => void) => void;
 
-/** Measures in virtual time, and returns each estimate beside the time that was really left. */
+/**
+ * Runs a YCSB phase in virtual time, and returns each estimate together with the time that actually
+ * remained.
+ */
 async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}) {
   const time = new VirtualTime(READING_NS);
   const controller = new AbortController();
@@ -48,10 +54,10 @@ async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}
 
 test.each<[PhaseName, string, Spec]>([
   ["load", "ignores operationcount", { p: ["recordcount=6000", "operationcount=0"] }],
-  ["run", "counts no load", { p: ["recordcount=1000000", "operationcount=6000"] }],
+  ["run", "excludes the load phase", { p: ["recordcount=1000000", "operationcount=6000"] }],
   ["run", "covers all runs", { p: ["operationcount=3000"], cache: "8MiB,16MiB" }],
   ["run", "follows a time limit", { p: ["operationcount=0", "maxexecutiontime=60"] }],
-])("the estimate of ycsb %s %s", async (phase, _, spec) => {
+])("the time estimate of ycsb %s %s", async (phase, _, spec) => {
   const { estimates } = await measure(phase, spec);
   const early = estimates.filter(({ leftMs }) => leftMs > 10_000);
   expect(early.length).toBeGreaterThan(10);
@@ -60,7 +66,7 @@ test.each<[PhaseName, string, Spec]>([
   }
 });
 
-test("a run without an end has no estimate, and an interrupt leaves its partial row", async () => {
+test("an unbounded run has no estimate, and an interrupt keeps its partial row", async () => {
   const spec = { p: ["operationcount=0"], threads: "1,2" };
   const { result, estimates, isInterrupted } = await measure("run", spec, (event, interrupt) => {
     if (event.type === "phase-progress" && event.progress.elapsedNs > 20e9) interrupt();
@@ -69,13 +75,13 @@ test("a run without an end has no estimate, and an interrupt leaves its partial 
   expect(result).toMatchObject({ partial: true, rows: [{ partial: true, concurrency: 1 }] });
 });
 
-test("an interrupt before the first run gives a partial result, and closes the store", async () => {
+test("an interrupt before the first run yields a partial result and closes the store", async () => {
   const spec = { engine: "hashlog", dir, p: ["recordcount=10"] };
   const interruptAtOnce: Observe = (event, interrupt) => {
     if (event.type === "plan") interrupt();
   };
   const { result } = await measure("load", spec, interruptAtOnce);
   expect(result).toMatchObject({ partial: true, rows: [], config: { phase: "load" } });
-  // A store that was still open would be locked.
+  // If the store were still open, it would be locked, and this second call would fail.
   await expect(measure("load", spec, interruptAtOnce)).resolves.toMatchObject({ failures: [] });
 });
