@@ -4,7 +4,7 @@
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE} AS build
-# Debian's Node only installs. The Node that ringbench runs on comes with the packages.
+# Debian's Node only runs npm. The Node version that runs ringbench is installed as a package.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     ca-certificates libatomic1 npm
@@ -17,14 +17,16 @@ RUN npm pack \
   && mkdir -p /out/ringbench \
   && tar -xzf ringbench-*.tgz -C /out/ringbench --strip-components 1 \
   && cp -L node_modules/.bin/node /out/node
-# The drivers are optional peers. As required ones they stay, in the versions of the lock file.
+# The database drivers are optional peer dependencies. Making them required keeps `npm prune` from
+# removing them, and they stay at the versions in the lock file.
 RUN npm pkg delete devDependencies peerDependenciesMeta \
   && npm prune --ignore-scripts --no-audit --no-fund \
   && mv node_modules /out/ringbench/
 
 FROM ${BASE}
-# Node needs libatomic1, `charts` a font, partitions iproute2, and the fault suite strace.
-# PostgreSQL's package makes a cluster and a private key, which nothing here uses.
+# Node needs libatomic1, the `charts` command needs a font, network partitions need iproute2, and
+# the fault suite needs strace. The PostgreSQL package creates a database cluster and a private key;
+# both are unused, so they are removed.
 RUN apt-get update \
   && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
     etcd-server postgresql redis-server \
@@ -32,7 +34,7 @@ RUN apt-get update \
   && rm -rf /var/lib/apt/lists/* /var/cache/apt/archives/*.deb \
     /var/lib/postgresql/* /etc/ssl/private/*
 COPY --from=build /out/node /usr/local/bin/node
-# Node also looks here for what a user's engine in /data imports from "ringbench".
+# Installed in /node_modules so that a user's engine in /data can import "ringbench".
 COPY --from=build /out/ringbench /node_modules/ringbench
 RUN ln -s /node_modules/ringbench/dist/bench/cli/main.js /usr/local/bin/ringbench
 COPY scripts/container-entrypoint.sh /usr/local/bin/
@@ -40,6 +42,6 @@ COPY scripts/container-entrypoint.sh /usr/local/bin/
 # A volume keeps the data off the overlay file system, which may ignore syncs.
 VOLUME /data
 WORKDIR /data
-# Node would not collect the processes that killed servers leave behind.
+# tini reaps the orphaned children of killed servers, which Node would not do as process 1.
 ENTRYPOINT ["tini", "--", "container-entrypoint.sh", "ringbench"]
 CMD ["--help"]

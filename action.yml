@@ -1,32 +1,32 @@
-# A step for GitHub workflows: measures the commit that a change goes into and the change itself, on
-# the same machine, and fails the job when the change is slower. docs/gate.md tells more.
+# A GitHub action that benchmarks a change and its base commit on the same machine, and fails the
+# job if the change is slower. See docs/gate.md.
 name: ringbench gate
-description: Fails when a change makes a key-value store slower, and rarely errs.
+description: Fails when a change makes a key-value store slower, with a low rate of wrong verdicts.
 inputs:
   base:
-    description: What it is compared with, as a commit that the checkout has; empty to find it.
+    description: The commit to compare with, which must be in the checkout. Detected automatically if empty.
     default: ""
   build:
-    description: A command that builds the engine, as "npm ci && npm run build"; it runs in both versions.
+    description: A command that builds the engine, such as "npm ci && npm run build". It runs in both versions.
     default: ""
   command:
-    description: What is measured, as words behind `ringbench`; paths begin in the checkout.
+    description: The benchmark to run, as arguments to `ringbench`. Paths are relative to the checkout.
     default: engines --engines lsm --benchmarks fillrandom,readrandom --records 100000
   metrics:
-    description: What is gated, as "p99 < 5 ms, opsPerSec within 3 %"; empty for the usual ones.
+    description: The metrics to check, such as "p99 < 5 ms, opsPerSec within 3 %". If empty, the default metrics are checked.
     default: ""
   runs:
-    description: Runs of each side in a round, at most.
+    description: The maximum number of runs per version and round.
     default: "20"
   together:
-    description: true for both at once on one core, which makes up for noisy runners; false in turn.
+    description: If true, both versions run concurrently on one core, which compensates for noisy runners. If false, they alternate.
     default: "true"
   fail-on:
-    description: regressed, or insufficient to fail as well when the runs do not tell.
+    description: The verdict that fails the job. Use "regressed", or "insufficient" to also fail when the runs are inconclusive.
     default: regressed
 outputs:
   verdict:
-    description: regressed, improved, unchanged, insufficient, or new when there is nothing to compare with.
+    description: One of "regressed", "improved", "unchanged", "insufficient", or "new" if there is nothing to compare with.
     value: ${{ steps.gate.outputs.verdict }}
 runs:
   using: composite
@@ -35,14 +35,14 @@ runs:
       shell: bash
       run: |
         cd "$GITHUB_ACTION_PATH"
-        # A checkout of ringbench itself may have its packages already, and needs them all.
+        # In a checkout of ringbench itself, keep the installed packages: the job needs them all.
         [ ! -x node_modules/.bin/node ] || exit 0
         quiet="--omit=dev --no-audit --no-fund"
         npm ci $quiet --ignore-scripts
-        # Its own Node, in the version that it is developed with.
+        # Install the Node version that ringbench is developed with.
         node=$(npm pkg get devDependencies.node | tr -d '"')
         npm install $quiet --no-save --save-prod "node@$node"
-    - name: Measure and judge
+    - name: Measure and compare
       id: gate
       shell: bash
       env:
@@ -61,19 +61,20 @@ runs:
         if [ -z "$BASE" ]; then
           case "$GITHUB_EVENT_NAME $GITHUB_REF" in
             "push "*)
-              # What a push by force replaced is in no branch, and so in no clone.
+              # After a force push the previous commit is on no branch, so the clone may not have
+              # it.
               if git cat-file -e "$BEFORE" 2>/dev/null; then BASE=$BEFORE; fi ;;
             "merge_group "*)
-              # The gate compares with the parent of the group, which a shallow checkout lacks.
+              # The base is the parent of the merge group, which a shallow checkout does not have.
               git cat-file -e "$GROUP_BASE" 2>/dev/null ||
                 git fetch --quiet --no-tags --depth=1 origin "$GROUP_BASE" || true ;;
             *" refs/pull/"*/merge)
-              # actions/checkout fetches the merge commit alone by default, and not its parents.
+              # By default actions/checkout fetches only the merge commit, not its parents.
               git cat-file -e "$GITHUB_SHA^1" 2>/dev/null ||
                 git fetch --quiet --no-tags --depth=2 origin "$GITHUB_SHA" || true ;;
           esac
         fi
-        # Without a base the gate looks for the place where the branch left the default one.
+        # Without a base, the gate uses the merge base with the default branch.
         [ -z "${DEFAULT_BRANCH:-}" ] || git remote set-head origin "$DEFAULT_BRANCH" 2>/dev/null || true
         set -- --base "$BASE" --runs "$RUNS" --fail-on "$FAIL_ON" --junit gate.xml
         [ "$TOGETHER" != true ] || set -- "$@" --together

@@ -1,16 +1,16 @@
-# Cassandra, when one of three nodes stops for a while and has missed writes when it goes on: reads
-# at ONE may be stale then, and at QUORUM they are not. Lightweight transactions with reads at
-# SERIAL are linearizable, which `check-history` finds in what --histories keeps. It needs the
-# programs of Cassandra, and 4 GB of memory.
-title: Who reads stale values when a node of Cassandra was away
+# Pauses one of three Cassandra nodes, so that it has missed writes when it resumes. Reads at ONE
+# may then be stale, but reads at QUORUM are not. Lightweight transactions with reads at SERIAL are
+# linearizable: to verify this, record histories with --histories and run `check-history` on them.
+# Requires a Cassandra installation and 4 GB of memory.
+title: Stale reads in Cassandra after a node is paused
 workload:
   name: workloada
   records: 1000
   time: 15s
   value: 100
-  # Else the records that are read most are written again at once.
+  # With a skewed distribution, the most-read records would be overwritten again immediately.
   properties: { requestdistribution: uniform, writeallfields: true }
-# As its makers set it up.
+# Matches Cassandra's default configuration.
 durability: memory
 faults:
   - { kind: pause, of: cassandra-3, at: 3s, for: 5s }
@@ -19,9 +19,9 @@ parts:
     store:
       - { start: cassandra, replicas: 2, reads: ONE, writes: ONE }
       - { start: cassandra, replicas: 2, reads: QUORUM, writes: QUORUM }
-    # Many, since each waits for the node that has stopped as soon as it asks it.
+    # Many clients, because a client blocks as soon as it sends a request to the paused node.
     load: { clients: 50 }
   transactions:
     store: { start: cassandra, replicas: 2, reads: SERIAL, writes: LWT }
-    # Few, since each transaction takes four rounds between the nodes.
+    # Few clients, because each transaction takes four round trips between the nodes.
     load: { clients: 8 }

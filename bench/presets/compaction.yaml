@@ -1,5 +1,5 @@
-# What each compaction policy of lsm writes, the space that it takes, and a cost model beside it.
-# A policy of your own goes into the same list: compaction: [leveled, ./mine.ts].
+# Measures the write and space amplification of each lsm compaction policy, and compares them with a
+# cost model. To include your own policy, add it to the list: compaction: [leveled, ./mine.ts].
 title: Compaction policies
 repeat: 3
 engine:
@@ -13,7 +13,7 @@ workload:
   name: workloada
   records: 110000
   value: 100
-  # The first overwrites fill the levels, and do not count.
+  # The first overwrites fill the levels, and are not measured.
   warmup: 200000
   operations: 400000
   properties: { writeallfields: true, requestdistribution: uniform }

@@ -1,4 +1,5 @@
-# Two data centres: what it costs to hear from the other one, and what it costs not to.
+# Two data centres: the latency of consistency levels that wait for the remote data centre, and the
+# stale reads of levels that do not.
 title: Two data centres
 target: sim
 engine: memory
@@ -16,4 +17,4 @@ workload:
   value: 100
 load:
   clients: 24
-  thinkTime: 5ms # so that runs at local levels span ten round trips too
+  thinkTime: 5ms # so that runs at the LOCAL_ levels also last ten WAN round trips

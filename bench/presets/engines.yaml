@@ -1,4 +1,4 @@
-# Which storage engine? The same workloads on each, at equal durability.
+# Compares the storage engines on the same workloads, at the same durability level.
 title: Storage engines
 repeat: 3
 engine: [hashlog, lsm, memory, leveldb, rocksdb, lmdb, sqlite]

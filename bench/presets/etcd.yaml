@@ -1,7 +1,7 @@
-# etcd, when one of three members is cut off from the others, and a third of the clients reads from
-# it: at serializable it answers with stale values, and at linearizable it does not answer until it
-# is back. It needs etcd.
-title: Who reads stale values when a member of etcd is cut off
+# Partitions one of three etcd members from the others, while a third of the clients read from it.
+# Serializable reads from that member return stale values; linearizable reads get no response until
+# the partition heals. Requires etcd.
+title: Stale reads in etcd while a member is partitioned
 store: { start: etcd, replicas: 2, reads: [serializable, linearizable] }
 durability: group
 workload: { name: workloada, records: 1000, time: 6s, value: 100 }

@@ -1,4 +1,4 @@
-# What each consistency answers while something is wrong, and what it misses.
+# Measures availability and stale reads at each consistency level under different faults.
 title: Quorums under faults
 target: sim
 engine: memory

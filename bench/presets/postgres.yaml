@@ -1,7 +1,7 @@
-# PostgreSQL, when the link to its replica breaks, its primary dies 200 ms later, and the replica
-# takes over: which acknowledged writes are gone, when a commit waits for the primary alone (local)
-# and when it waits for a replica too (on). It needs the programs of PostgreSQL.
-title: What PostgreSQL loses when its primary dies
+# PostgreSQL failover: the link to the replica breaks, the primary is killed 200 ms later, and the
+# replica is promoted. Counts the acknowledged writes that are lost when a commit waits only for the
+# primary (local), and when it also waits for a replica (on). Requires a PostgreSQL installation.
+title: Writes lost in a PostgreSQL failover
 store: { start: postgres, replicas: 1, writes: [local, on] }
 durability: group
 workload:
@@ -9,12 +9,12 @@ workload:
   records: 5000
   time: 4s
   value: 100
-  # Each write is a new record, so that no later write hides one that is gone.
+  # Each write inserts a new record, so that a later write cannot hide a lost one.
   properties:
     readproportion: 0.5
     updateproportion: 0
     insertproportion: 0.5
-    # Who reads the newest records notices that some are gone.
+    # Reads favour the newest records, which are the ones that a failover loses.
     requestdistribution: latest
 load: { clients: 32 }
 faults:

@@ -1,4 +1,5 @@
-# Which R and W? What each costs, and how many reads miss a write that was acknowledged.
+# Compares read and write quorums (R and W): the latency of each combination, and how many reads
+# miss an acknowledged write.
 title: Quorums of three replicas
 target: sim
 engine: memory
@@ -11,7 +12,7 @@ keyspace:
 consistency:
   r: [1, 2, 3]
   w: [1, 2, 3]
-  repair: "off" # else reads mend what the next ones would have missed
+  repair: "off" # read repair would fix stale replicas before later reads could observe them
 workload:
   name: write-read
   records: 1000

@@ -1,18 +1,19 @@
-# Redis, when the link to its replica breaks, its primary dies 200 ms later, and the replica takes
-# over: which acknowledged writes are gone, without and with WAIT. It needs redis-server.
-title: What Redis loses when its primary dies
+# Redis failover: the link to the replica breaks, the primary is killed 200 ms later, and the
+# replica is promoted. Counts the acknowledged writes that are lost, with and without WAIT. Requires
+# redis-server.
+title: Writes lost in a Redis failover
 store: { start: redis, replicas: 1, writes: [async, WAIT 1] }
 workload:
   name: workloada
   records: 5000
   time: 4s
   value: 100
-  # Each write is a new record, so that no later write hides one that is gone.
+  # Each write inserts a new record, so that a later write cannot hide a lost one.
   properties:
     readproportion: 0.5
     updateproportion: 0
     insertproportion: 0.5
-    # Who reads the newest records notices that some are gone.
+    # Reads favour the newest records, which are the ones that a failover loses.
     requestdistribution: latest
 load: { clients: 32 }
 faults:

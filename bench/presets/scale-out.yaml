@@ -1,4 +1,5 @@
-# Does a larger cluster answer more? The highest rate at which the 99th percentile holds.
+# Measures how throughput scales with cluster size, by searching for the highest request rate at
+# which the 99th percentile of latency stays within the limit.
 title: Scaling out
 target: processes
 engine: lsm

@@ -1,9 +1,11 @@
-# G. Tene, "How NOT to Measure Latency": a store that stands still for as long as it answered. Who
-# only counts the requests that were sent sees one slow one; users at a constant rate wait for half
-# of the pause on average. Requests come every 10 ms, which is 1 % of the pause: no figure can be
-# closer to those of the continuous example. Finer steps need other clients: those of ringbench have
-# at most 256 requests open at a node and send the others later, so that 10,000 per second wait for
-# 319 ms on average. A simulation, in virtual time.
+# G. Tene, "How NOT to Measure Latency": a store responds normally, then pauses for the same length
+# of time. A closed-loop benchmark records only one slow request, but users who arrive at a constant
+# rate during the pause wait for half of it on average.
+#
+# Requests arrive every 10 ms, which is 1 % of the pause, so the results can match the continuous
+# example only to within 1 %. A higher rate would need a different client: ringbench's client has at
+# most 256 requests in flight per node and delays the rest, so the mean latency at 10,000 requests
+# per second is 319 ms. This experiment is simulated in virtual time.
 title: Coordinated omission
 target: sim
 engine: memory

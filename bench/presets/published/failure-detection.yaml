@@ -1,17 +1,20 @@
-# A. Das, I. Gupta, A. Motivala, "SWIM", DSN 2002: how soon a member that stops is noticed, and how
-# often lost messages make one look dead that is alive. The members of ringbench run in virtual time.
+# A. Das, I. Gupta, A. Motivala, "SWIM", DSN 2002: how quickly a stopped member is detected, and how
+# often message loss causes a live member to be suspected. This experiment runs ringbench's
+# membership protocol in virtual time.
 #
-#   firstPing         The paper: e / (e - 1) = 1.58 protocol periods if there are many members, and
-#                     1.551 with 16. The suspicion comes a period after the ping.
-#   falseSuspicions   A ping takes two messages, and one through a helper takes four. If each message
-#                     arrives with probability d, (1 - d^2) (1 - d^4) of all probes fail with one
-#                     helper: 6.53 % with d = 0.9. This is arithmetic, and no figure of the paper.
+#   firstPing         Time until a stopped member is first pinged. The paper gives e / (e - 1) =
+#                     1.58 protocol periods for a large group; for 16 members the value is 1.551.
+#                     The member is suspected one period after the ping.
+#   falseSuspicions   A direct ping takes two messages, and an indirect ping through a helper takes
+#                     four. If each message arrives with probability d, a probe with one helper
+#                     fails with probability (1 - d^2) (1 - d^4), which is 6.53 % for d = 0.9. This
+#                     value is derived here; it is not in the paper.
 #
-# `swim` is the protocol of the paper. Nodes run `ringbench`, which asks three helpers, and adapts
-# its timeouts as Lifeguard does.
+# `swim` is the protocol in the paper. Cluster nodes run the `ringbench` protocol, which uses three
+# helpers and adapts its timeouts as Lifeguard does.
 #
-# Not repeated: in the paper 12 of 17 members stay with suspicions, and 4 without. Those of ringbench
-# always suspect first.
+# Not reproduced: in the paper, 12 of 17 members remain in the group with the suspicion mechanism,
+# and 4 without it. In ringbench, suspicion cannot be disabled.
 title: Failure detection with SWIM
 repeat: 20
 detection:

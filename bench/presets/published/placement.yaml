@@ -1,11 +1,11 @@
-# How evenly a ring spreads keys over nodes. Both papers take tokens at random; ringbench places its
-# tokens and partitions for balance, so that only the control, plain-random, can meet the papers.
-# Arithmetic on rings that are planned here: no store runs.
+# Measures how evenly a ring distributes keys over nodes. Both papers choose tokens at random,
+# whereas ringbench places tokens and partitions to balance the load. So only the control strategy,
+# plain-random, can match the papers. The values are computed from generated rings; no store runs.
 #
 #   spread       J. Lamping, E. Veach, "A Fast, Minimal Memory, Consistent Hash Algorithm", 2014,
-#                Figure 2. The paper does not tell the number of nodes; here it is 1,000.
-#   efficiency   G. DeCandia et al., "Dynamo", SOSP 2007, Figure 8: 30 nodes, 3 replicas. Strategy 1
-#                there is plain-random, and strategy 3 has equal partitions.
+#                Figure 2. The paper does not state the number of nodes; this preset uses 1,000.
+#   efficiency   G. DeCandia et al., "Dynamo", SOSP 2007, Figure 8: 30 nodes, 3 replicas. The
+#                paper's strategy 1 is plain-random, and its strategy 3 has equal-sized partitions.
 title: Placement of keys on a ring
 repeat: 10
 placement:

@@ -1,8 +1,9 @@
 # Dong et al., "Evolution of Development Priorities in Key-value Stores Serving Large-scale
-# Applications", FAST 2021, Table 3: what leveled and tiered compaction write, and the space they
-# take. The paper does not tell the size of its data, which decides the number of levels; its text
-# gives 10 to 30 for leveled and 4 to 10 for tiered. Here the data are 390 memtables, so that the
-# last level is nearly full. An engine that runs, at a small scale.
+# Applications", FAST 2021, Table 3: the write and space amplification of leveled and tiered
+# compaction. The paper does not state its data size, which determines the number of levels; its
+# text gives a write amplification of 10 to 30 for leveled and 4 to 10 for tiered. Here the data is
+# 390 times the size of a memtable, so that the last level is nearly full. This experiment runs a
+# real engine at a small scale.
 title: Leveled and tiered compaction
 repeat: 10
 engine:
@@ -23,7 +24,7 @@ engine:
 workload:
   name: workloada
   records: 25000
-  # The first overwrites fill the levels, and do not count.
+  # The first overwrites fill the levels, and are not measured.
   warmup: 50000
   operations: 75000
   properties:

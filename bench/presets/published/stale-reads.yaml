@@ -1,9 +1,11 @@
-# Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012:
-# reads that are sent when a write is acknowledged, with latencies of LinkedIn and Yammer, N = 3.
+# Bailis et al., "Probabilistically Bounded Staleness for Practical Partial Quorums", VLDB 2012: the
+# staleness of reads that are sent as soon as a write is acknowledged, with the latency
+# distributions of LinkedIn and Yammer, and N = 3.
 #
-#   paper   The model of the paper, whose coordinator is no replica. Arithmetic.
-#   nodes   Simulated nodes beside the same model. Their coordinator is a replica and has its copy at
-#           once, which the prediction knows: more reads are stale than in the paper.
+#   paper   Computes the paper's model, in which the coordinator is not a replica.
+#   nodes   Compares simulated nodes with the same model. Here the coordinator is a replica and
+#           accesses its own copy without delay, so more reads are stale than in the paper. The
+#           prediction accounts for this.
 title: Stale reads of partial quorums
 repeat: 3
 parts:
@@ -14,7 +16,8 @@ parts:
     engine: memory
     durability: group
     cluster: { nodes: 3, latency: lnkd-disk }
-    # With siblings each write reads first, and half of all reads are of records written long ago.
+    # Last write wins, because with siblings every write is preceded by a read, so half of all reads
+    # would be of records that were written long ago.
     keyspace: { n: 3, conflicts: lww }
     consistency:
       - { r: 1, w: 1, repair: "off" }

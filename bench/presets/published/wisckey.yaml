@@ -1,7 +1,8 @@
 # Lu et al., "WiscKey: Separating Keys from Values in SSD-conscious Storage", FAST 2016, Figure 10:
-# loading records of 1 KB writes an LSM tree again and again, and values in files of their own once.
-# An engine that runs, at a small scale; without the log, as the paper counts.
-title: Values apart from their keys
+# while 1 KB records are loaded, an LSM tree rewrites each value many times, but values that are
+# stored in separate files are written only once. This experiment runs a real engine at a small
+# scale. As in the paper, writes to the log are not counted.
+title: Key-value separation
 repeat: 2
 engine:
   name: lsm

@@ -97,9 +97,11 @@ describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", 
       await expect.poll(() => members.count()).toBe(1);
       expect(await members.first().textContent()).toContain("up");
       expect(await page.locator("#ring path").count()).toBeGreaterThan(1);
-      expect(await page.locator("#facts").textContent()).toContain("0 writes wait for others");
+      expect(await page.locator("#details").textContent()).toContain(
+        "0 pending delivery to other nodes",
+      );
       await browser.context.setOffline(true);
-      await expect.poll(() => page.locator("#note").textContent()).toContain("does not answer");
+      await expect.poll(() => page.locator("#note").textContent()).toContain("is not responding");
       expect(complaints).toEqual([]);
     } finally {
       await browser.close();

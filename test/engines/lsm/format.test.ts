@@ -108,7 +108,7 @@ describe("the FORMAT.md of lsm", () => {
   });
 
   it("names the format versions that the engine writes", () => {
-    expect(PAGE).toContain("`ringbench-engine lsm 1`, or `2` from");
-    expect(PAGE).toContain(`or \`${LSM_IDENTITY.formatMax}\` from the first fuse filter on`);
+    expect(PAGE).toContain("`ringbench-engine lsm 1`, or `2` once there is a value file");
+    expect(PAGE).toContain(`or \`${LSM_IDENTITY.formatMax}\` once there is a fuse filter`);
   });
 });

@@ -7,7 +7,7 @@ jobs:
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v7
-      # This also brings the Node that the scripts run on.
+      # This also installs the Node version that runs the scripts.
       - run: npm ci
       - run: npm test
       - run: npm run bench

@@ -8,7 +8,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The gate needs the commit that it compares with.
+          # Fetch the full history, because the gate needs the base commit.
           fetch-depth: 0
       # If your build needs more than npm, set it up here.
       - run: npm ci
