@@ -8,7 +8,7 @@ import { TimedJsonReporter } from "./test/tiers/reporter.ts";
 import { SlowFirstSequencer } from "./test/tiers/sequencer.ts";
 import { selectFiles } from "./test/tiers/tiers.ts";
 
-// One line says more than thousands of failed tests.
+// On an unsupported platform, print one error instead of failing thousands of tests.
 const unsupported = findPlatformProblem(process.platform);
 if (unsupported !== undefined) {
   process.stderr.write(`ringbench: ENGINE_UNAVAILABLE: ${unsupported}\n`);
@@ -16,13 +16,13 @@ if (unsupported !== undefined) {
 }
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-// Where CI wants the results as JSON, beside what is printed.
+// The file to which CI writes the results as JSON, in addition to the console output.
 const json = process.env.RINGBENCH_TEST_JSON;
 
 export default defineConfig(({ mode }) => ({
   test: {
     environment: "node",
-    // Many tests start the command line as a process: compiled once, it starts faster.
+    // Many tests start the CLI as a child process, and the compile cache speeds up its startup.
     env: {
       NODE_COMPILE_CACHE: path.join(import.meta.dirname, "node_modules", ".node-cache"),
       ...tempDirVariable(process.env),
@@ -30,15 +30,16 @@ export default defineConfig(({ mode }) => ({
     ...selectFiles(mode, process.argv.slice(2)),
     sequence: { sequencer: SlowFirstSequencer },
     pool: "forks",
-    // Node runs the sources as it does for users, without another module loader in between.
+    // Let Node run the sources as it does for users, without Vite's module loader.
     experimental: { viteModuleRunner: false },
-    // Here and not in package.json, so that `npm test -- --maxWorkers=1` can say otherwise.
-    // One more than there are cores, since many tests wait for processes and disks.
+    // Set here rather than in package.json, so that `npm test -- --maxWorkers=1` can override it.
+    // Use one more worker than there are cores, since many tests wait for processes and disks.
     ...(isNightly ? {} : { maxWorkers: os.availableParallelism() + 1 }),
-    // Files share a process and its compiled modules: what a test changes for all it puts back.
+    // Test files share a process and its compiled modules, so a test must restore any global state
+    // that it changes.
     isolate: false,
-    // Only for tests that hang: the machine may be small and busy, and a slow test is not a wrong
-    // one. So no test has a limit of its own.
+    // These timeouts exist only to catch hangs. The machine may be small and busy, and a slow test
+    // is not a failing one, so no test sets its own timeout.
     testTimeout: isNightly ? 3_600_000 : 600_000,
     hookTimeout: 600_000,
     expect: { poll: { timeout: 300_000 } },

@@ -1,5 +1,5 @@
-// Runs each measuring command once as a real process, at a tiny size. The detailed tests of the
-// commands are mostly in the slow tier, so this file is what covers them in `npm test`.
+// Runs each benchmarking command once as a real process, at a tiny size. Most detailed tests of
+// these commands are in the slow tier, so in `npm test` they are covered by this file.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,7 +26,7 @@ function readRows(dir: string) {
   return rows;
 }
 
-test("start measures YCSB A to F, then every R and W", () => {
+test("start measures YCSB workloads A to F, then every combination of R and W", () => {
   const dir = newDir();
   const out = ringbench(dir, "start --engines memory --seconds 1 --quorum-operations 50 --out out");
   expect(out).toMatch(/^report: .*report\.html$/m);

@@ -1,4 +1,5 @@
-// What package.json exports can be loaded by `require` too: CommonJS is what `npm init` makes.
+// Every export in package.json must also load with `require`, because `npm init` creates a CommonJS
+// project by default.
 
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";

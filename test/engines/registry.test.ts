@@ -37,7 +37,7 @@ function moduleFile(name: string, source: string): string {
   return file;
 }
 
-test("every own engine loads without its package, and says its name and version", async () => {
+test("every built-in engine loads without its package, and has a name and version", async () => {
   for (const name of engineNames()) {
     const module = await loadEngine(name);
     expect(module.name).toBe(name);
@@ -46,8 +46,8 @@ test("every own engine loads without its package, and says its name and version"
   }
 });
 
-describe("modules of the user's own", () => {
-  test("by an absolute path, a URL and a relative path", async () => {
+describe("custom engine modules", () => {
+  test("load from an absolute path, a URL or a relative path", async () => {
     expect((await loadEngine(HONEST)).name).toBe("model");
     expect((await loadEngine(pathToFileURL(HONEST).href)).name).toBe("model");
     process.chdir(import.meta.dirname);
@@ -56,19 +56,21 @@ describe("modules of the user's own", () => {
     process.chdir(startDir);
   });
 
-  test("TypeScript below node_modules says what to do with it", () => {
+  test("in TypeScript under node_modules are rejected with advice", () => {
     const file = moduleFile("node_modules/examples/tiny.ts", "export const engine: object = {};\n");
     const program = `
       import { loadEngine } from "./engines/registry.ts";
       await loadEngine(${JSON.stringify(file)}).catch(({ message }) => console.log(message));
     `;
-    // The module loads in a process of its own: vitest would strip the types.
+    // Load the module in a separate process, because vitest would strip the types.
     const words = ["--input-type=module", "-e", program];
     const { stdout } = spawnSync(process.execPath, words, { cwd: startDir, encoding: "utf8" });
-    expect(stdout).toMatch(/; copy it out of node_modules, or name its JavaScript\n$/);
+    expect(stdout).toMatch(
+      /; copy the file out of node_modules, or use its compiled JavaScript\n$/,
+    );
   });
 
-  test("ES modules in a CommonJS project are told how to be one", () => {
+  test("with ES module syntax in a CommonJS project are rejected with advice", () => {
     moduleFile("commonjs/package.json", '{"type": "commonjs"}');
     for (const text of ["export const engine = {};", 'import "node:fs";']) {
       const file = moduleFile(`commonjs/engine-${text.length}.ts`, text);
@@ -78,11 +80,11 @@ describe("modules of the user's own", () => {
       `;
       const words = ["--input-type=module", "-e", program];
       const { stdout } = spawnSync(process.execPath, words, { cwd: startDir, encoding: "utf8" });
-      expect(stdout).toMatch(/; set "type": "module" in package.json, or let .* end in \.mts/);
+      expect(stdout).toMatch(/; set "type": "module" in package.json, or rename .* end in \.mts/);
     }
   });
 
-  test("in CommonJS, however it exports them", async () => {
+  test("load from CommonJS, with any style of export", async () => {
     const compiled = 'Object.defineProperty(exports, "__esModule", { value: true });';
     const files = [
       `${compiled} exports.engine = engine;`,
@@ -99,13 +101,13 @@ describe("modules of the user's own", () => {
       import { loadEngine } from "./engines/registry.ts";
       for (const file of ${JSON.stringify(files)}) console.log((await loadEngine(file)).name);
     `;
-    // Node imports them: vitest has names of its own for what CommonJS exports.
+    // Import the files with Node itself, because vitest exposes CommonJS exports differently.
     const words = ["--input-type=module", "-e", program];
     const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
     expect(stdout || stderr).toBe("e0\ne1\ne2\ne3\ne4\n");
   });
 
-  test("by the name of a package that is installed where one works", async () => {
+  test("load by the name of a package installed in the working directory", async () => {
     const supports = JSON.stringify((await loadEngine("hashlog")).supports);
     moduleFile(
       "node_modules/@somebody/their-engine/index.js",
@@ -128,7 +130,7 @@ describe("modules of the user's own", () => {
         "supports: { durability: ['os'] } };",
       "`supports.scan`",
     ],
-  ])("what is no EngineModule is refused, and what is missing named: %s", async (source, named) => {
+  ])("that are invalid are rejected with the reason: %s", async (source, named) => {
     const file = moduleFile(`bad-${Buffer.from(source).toString("hex").slice(-24)}.mjs`, source);
     const [code, message] = await codeAndMessage(() => loadEngine(file));
     expect(code).toBe("ENGINE_UNKNOWN");
@@ -136,7 +138,7 @@ describe("modules of the user's own", () => {
     expect(message).not.toContain("\n");
   });
 
-  test("what does not load is unavailable, in one line", async () => {
+  test("that fail to load give a one-line ENGINE_UNAVAILABLE error", async () => {
     const broken = moduleFile("broken.mjs", "throw new Error('first line\\nsecond line');");
     const needy = moduleFile("needy.mjs", "import 'no-such-package-at-all';");
     for (const file of [broken, needy]) {
@@ -147,21 +149,21 @@ describe("modules of the user's own", () => {
   });
 });
 
-test("an unknown name is answered with all that are known", async () => {
+test("the error for an unknown engine lists all known engines", async () => {
   for (const name of ["haslog", "constructor", "__proto__"]) {
     const [code, message] = await codeAndMessage(() => loadEngine(name));
     expect(code).toBe("ENGINE_UNKNOWN");
-    expect(message).toContain(`there are ${engineNames().join(", ")}, or a path`);
+    expect(message).toContain(`use one of ${engineNames().join(", ")}, or the path`);
   }
 });
 
-test("a path without a file is answered with the file that was tried", async () => {
+test("the error for a missing file shows the resolved path", async () => {
   const [code, message] = await codeAndMessage(() => loadEngine("./not-there.ts"));
   expect(code).toBe("ENGINE_UNKNOWN");
   expect(message).toContain(`no such file: ${path.resolve("not-there.ts")};`);
 });
 
-test("openEngine fills in what is not given, and refuses a level the engine lacks", async () => {
+test("openEngine applies defaults, and rejects an unsupported durability level", async () => {
   const engine = await openEngine("null", { dir: path.join(root, "null") });
   expect(engine.durability).toBe("os");
   await engine.close();

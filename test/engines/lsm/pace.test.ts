@@ -1,4 +1,5 @@
-// Goal: background work is spread only where that is asked for, and only while it has time.
+// Goal: background work is throttled (`Pace.spread`) only if the `spreadsWork` option is set, and
+// runs at full speed (`Pace.full`) as soon as a caller could be blocked by it.
 
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
@@ -8,10 +9,13 @@ import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machi
 import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
-/** The memtable takes about 60 of these. */
+/** A memtable holds about 60 values of this size. */
 const VALUE = new Uint8Array(1000);
 
-/** Writes until the first flush has begun. It cannot end before the event loop turns. */
+/**
+ * Writes until the first flush starts, then calls `use`. The flush cannot finish before the next
+ * event-loop tick.
+ */
 async function duringFlush(
   spreadsWork: boolean,
   use: (engine: Engine, pace: () => Pace | undefined) => unknown,
@@ -38,12 +42,12 @@ async function duringFlush(
   });
 }
 
-describe("the pace of lsm", () => {
-  it("is full by default", async () => {
+describe("the pace of lsm background work", () => {
+  it("is full speed by default", async () => {
     await duringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
   });
 
-  it("is spread until the next memtable is nearly full", async () => {
+  it("is throttled until the next memtable is nearly full", async () => {
     await duringFlush(true, (engine, pace) => {
       for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
       expect(pace()).toBe(Pace.spread);
@@ -52,7 +56,7 @@ describe("the pace of lsm", () => {
     });
   });
 
-  it("is full again when the work is done", async () => {
+  it("returns to full speed when the flush has finished", async () => {
     await duringFlush(true, async (engine, pace) => {
       while (engine.stats().levels![0]!.files === 0) await yieldToEventLoop();
       expect(pace()).toBe(Pace.full);
@@ -60,10 +64,10 @@ describe("the pace of lsm", () => {
   });
 
   it.each<[string, (engine: Engine) => unknown]>([
-    ["a write that waits", (engine) => engine.put(bytes("large"), new Uint8Array(70_000))],
+    ["a stalled write", (engine) => engine.put(bytes("large"), new Uint8Array(70_000))],
     ["compact", (engine) => engine.compact()],
     ["close", (engine) => engine.close()],
-  ])("is full for %s", async (_name, call) => {
+  ])("switches to full speed for %s", async (_name, call) => {
     await duringFlush(true, async (engine, pace) => {
       expect(pace()).toBe(Pace.spread);
       const done = call(engine);

@@ -1,6 +1,6 @@
-// Goal: cursors and snapshots see their state to the end, whatever is overwritten, flushed and
-// compacted meanwhile; what only they need goes when they do, and nothing else. Method: they are
-// opened, the whole store is replaced and compacted, they are read, and the folder is looked at.
+// Goal: cursors and snapshots keep a consistent view across overwrites, flushes and compactions.
+// Closing them releases exactly the files and versions that they alone were pinning. Method: open
+// them, overwrite and compact the entire store, then read from them and inspect the folder.
 
 import { describe, expect, it } from "vitest";
 import type { Cursor } from "../../../engines/engine.ts";
@@ -35,8 +35,8 @@ async function open(fileSystem: FaultyFileSystem) {
   return { engine, fill };
 }
 
-describe("cursors and snapshots of lsm", () => {
-  it("go on over files that were replaced, which go when they are closed", async () => {
+describe("lsm cursors and snapshots", () => {
+  it("keep reading compacted tables, which are removed after they close", async () => {
     const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
     const { engine, fill } = await open(fileSystem);
     await fill("one");
@@ -57,13 +57,13 @@ describe("cursors and snapshots of lsm", () => {
     await forward.close();
     await backward.close();
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(false);
-    expectOnlyListed(fileSystem, "when both are closed");
+    expectOnlyListed(fileSystem, "after closing both cursors");
     expect(await rest(engine.scan())).toEqual(all("two"));
     await engine.close();
     expect(fileSystem.openFiles).toBe(0);
   });
 
-  it("go on over a memtable that was flushed, and its log goes at once", async () => {
+  it("keep reading a flushed memtable, whose log is removed immediately", async () => {
     const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
     const { engine, fill } = await open(fileSystem);
     for (let i = 0; i < 100; i++) await engine.put(key(i), bytes(`one${i}`));
@@ -80,7 +80,7 @@ describe("cursors and snapshots of lsm", () => {
     await engine.close();
   });
 
-  it("keep the versions that they see, which go with the next compaction", async () => {
+  it("pin the versions that they see, until the first compaction after they close", async () => {
     const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
     const { engine, fill } = await open(fileSystem);
     const snapshots = [];
@@ -99,18 +99,18 @@ describe("cursors and snapshots of lsm", () => {
     expect((await contents(engine)).size).toBe(0);
     snapshots[1]!.close();
     await engine.compact();
-    expect(size(), "one of three versions is gone").toBeLessThan(whole * 0.8);
+    expect(size(), "one of the three versions was dropped").toBeLessThan(whole * 0.8);
     expect(await rest(engine.scan({ snapshot: snapshots[0]! }))).toEqual(all("one"));
     expect(await rest(engine.scan({ snapshot: snapshots[2]! }))).toEqual(all("red"));
     snapshots[0]!.close();
     snapshots[2]!.close();
     await engine.compact();
-    expect(tablesOf(fileSystem), "nothing is left").toEqual([]);
-    expectOnlyListed(fileSystem, "nothing is left");
+    expect(tablesOf(fileSystem), "after closing all snapshots").toEqual([]);
+    expectOnlyListed(fileSystem, "after closing all snapshots");
     await engine.close();
   });
 
-  it("leave nothing of what was overwritten once they are closed", async () => {
+  it("let compaction reclaim overwritten values once they are closed", async () => {
     const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
     const { engine, fill } = await open(fileSystem);
     await fill("one");
@@ -125,7 +125,7 @@ describe("cursors and snapshots of lsm", () => {
     await engine.close();
   });
 
-  it("that are still open at a close let go of their files, and later touch nothing", async () => {
+  it("release their files when the engine closes, and do no I/O afterwards", async () => {
     const memory = new MemoryFileSystem();
     const fileSystem = new FaultyFileSystem({}, memory);
     const { engine, fill } = await open(fileSystem);
@@ -141,13 +141,13 @@ describe("cursors and snapshots of lsm", () => {
     const next = await openTiny(memory);
     await expect(async () => cursor.next()).rejects.toMatchObject({ code: "ENGINE_CLOSED" });
     await cursor.close();
-    expect(fileSystem.operations, "what a late close does").toBe(before);
+    expect(fileSystem.operations, "file operations after the engine closed").toBe(before);
     expect(await rest(next.scan())).toEqual(all("two"));
     expectOnlyListed(memory, "after reopening");
     await next.close();
   });
 
-  it("never hand out a key with the bytes of another, where a write was refused", async () => {
+  it("never return a key with another key's value after a failed write", async () => {
     for (const reverse of [false, true]) {
       const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
       const settings = { memtableBytes: 1024 * 1024 };
@@ -161,13 +161,13 @@ describe("cursors and snapshots of lsm", () => {
       const first = await cursor.next();
       expect(first!.count).toBeLessThan(40);
       const error: EngineError = await Promise.resolve(refused).then(
-        () => expect.fail("the write was to fail"),
+        () => expect.fail("expected the write to fail"),
         (thrown) => thrown,
       );
       expect(error.code).toBe("ENGINE_NO_SPACE");
       await engine.put(bytes(`${edge}${edge}`), bytes("OTHER".repeat(160)));
       for (const record of await rest(cursor)) {
-        expect(record, "of the cursor").toMatch(
+        expect(record, "record returned by the cursor").toMatch(
           reverse ? /^(m\d+=vvv|a=ref)$/ : /^(m\d+=vvv|z=ref)$/,
         );
       }

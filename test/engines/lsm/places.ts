@@ -1,9 +1,9 @@
-// Which of many places a test tries: a few spread over all of them every day, all in the nightly
-// run.
+// Selects the positions (such as crash points or byte offsets) that a test tries: an evenly spaced
+// sample in a normal run, and every position in the nightly run.
 
 const EVERYDAY = 20;
 
-/** Places from `first` to `last`, inclusive, spread evenly and shifted by `shift`. */
+/** Returns evenly spaced positions from `first` to `last`, inclusive, offset by `shift`. */
 export function places(first: number, last: number, shift: number): number[] {
   const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
   const step = isNightly ? 1 : Math.max(1, Math.ceil((last - first + 1) / EVERYDAY));

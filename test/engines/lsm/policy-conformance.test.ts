@@ -1,5 +1,6 @@
-// Goal: the conformance cases of compaction policies find each kind of fault, and name its rule.
-// Method: policies with one planted fault, and plans and disks that break what a store promises.
+// Goal: the conformance cases for compaction policies detect each kind of bug, and report the rule
+// that it violates. Rules P1 to P4 are defined in engines/lsm/policy.ts. Method: policies with one
+// planted bug each, and plans and disks that violate the guarantees of a store.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -21,7 +22,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true }));
 
 const ids = (tables: readonly { readonly id: number }[]) => tables.map(({ id }) => id);
 
-/** Merges level 0 as a whole; with nothing wrong, it breaks no rule. */
+/** A correct plan function that violates no rule: it merges all of level 0 into level 1. */
 function sound({ levels }: PolicyTree) {
   return levels[0]!.length > 4 ? { tables: ids(levels[0]!), toLevel: 1 } : undefined;
 }
@@ -34,7 +35,7 @@ const fault = (change: Partial<CompactionPolicy>): CompactionPolicy => {
   return { name: "faulty", runs: 4, plan: sound, ...change };
 };
 
-/** What was seen of each broken rule. */
+/** Returns the failure message of each violated rule. */
 function broken(findings: Findings): Record<string, string> {
   const failures = [...findings].flatMap(([rule, found]) => {
     return found.outcome === "failed" ? [[rule, found.message]] : [];
@@ -42,11 +43,11 @@ function broken(findings: Findings): Record<string, string> {
   return Object.fromEntries(failures);
 }
 
-describe("each planted fault is found under its rule", () => {
+describe("a planted bug is reported under the rule that it violates", () => {
   it.each<[PolicyRule, string, Partial<CompactionPolicy>]>([
     ["plan", "no idea", { plan: () => JSON.parse("no idea") }],
     ["plan", "long", { plan: (tree) => (hasLongKey(tree) ? JSON.parse("long") : sound(tree)) }],
-    ["P1", "it is a promise", { plan: (async () => undefined) as never }],
+    ["P1", "the plan is a promise", { plan: (async () => undefined) as never }],
     [
       "P1",
       "twice",
@@ -59,7 +60,7 @@ describe("each planted fault is found under its rule", () => {
     ],
     [
       "P2",
-      "leaves out table",
+      "the plan skips table",
       {
         plan: (tree) => {
           const choice = sound(tree);
@@ -69,7 +70,7 @@ describe("each planted fault is found under its rule", () => {
     ],
     [
       "P2",
-      "leaves out table",
+      "the plan skips table",
       {
         plan: (tree) => {
           const choice = sound(tree);
@@ -92,7 +93,7 @@ describe("each planted fault is found under its rule", () => {
     ],
     [
       "P3",
-      "and no end",
+      "compaction has not finished",
       {
         plan: ({ levels: [runs] }) => {
           return runs!.length > 0 ? { tables: ids(runs!).slice(0, 1), toLevel: 0 } : undefined;
@@ -102,8 +103,12 @@ describe("each planted fault is found under its rule", () => {
     ["P4", "level 0 has", { runs: 3 }],
     ["P4", "level 0 has", { plan: () => undefined }],
     ["onlyRuns", "writes to level 1", { onlyRuns: true }],
-    ["debtBytes", "-1", { debtBytes: () => -1 }],
-    ["spacePercentMax", "is taken", { ...findLoadedPolicy("tiered")!, onlyRuns: false }],
+    ["debtBytes", "returned -1", { debtBytes: () => -1 }],
+    [
+      "spacePercentMax",
+      "of the space allowed",
+      { ...findLoadedPolicy("tiered")!, onlyRuns: false },
+    ],
   ])("%s: %s", (rule, message, change) => {
     expect(broken(growTrees(fault(change), SEED))).toEqual({
       [rule]: expect.stringMatching(`^seed 1, tree \\d+ of .*${message}`),
@@ -117,23 +122,26 @@ const moduleWith = (name: string, plan: string): string => {
   fs.writeFileSync(file, `const ids = ${ids}; ${code}`);
   return file;
 };
-const SOUND = moduleWith("sound", String(sound).replace("function sound", "function"));
+const SOUND = moduleWith("sound", String(sound).replace(/^function \w+/, "function"));
 
-describe("a policy without a fault", () => {
-  it("breaks no rule", async () => {
+describe("a correct policy", () => {
+  it("passes every case", async () => {
     const trial = new PolicyCaseRunner((await loadPolicy(SOUND))!, SOUND, SEED);
     for (const one of POLICY_CASES) {
       expect({ ...one, ...(await trial.run(one)) }).toEqual({ ...one, outcome: "passed" });
     }
   });
 
-  it.each(["leveled", "tiered", "lazy-leveled"])("is %s", (name) => {
-    expect(growTrees(findLoadedPolicy(name)!, SEED)).toEqual(new Map());
-  });
+  it.each(["leveled", "tiered", "lazy-leveled"])(
+    "built in as %s violates no rule on model trees",
+    (name) => {
+      expect(growTrees(findLoadedPolicy(name)!, SEED)).toEqual(new Map());
+    },
+  );
 });
 
-describe("in a store", () => {
-  it("a key that is lost with the power is found", async () => {
+describe("the crash cycles on a real store", () => {
+  it("detect a key that is lost in a power loss", async () => {
     const policy = (await loadPolicy(SOUND))!;
     const seen: string[] = [];
     for (let seed = 1; seed <= 8; seed++) {
@@ -143,17 +151,17 @@ describe("in a store", () => {
       expect(Object.keys(found), `seed ${seed}`).toEqual(["keys"]);
       seen.push(found.keys!);
     }
-    // Some stores do not even open.
-    expect(seen.join()).toContain("is absent, and was");
+    // With some seeds the store fails to open instead.
+    expect(seen.join()).toContain("is absent, expected");
   });
 
-  it("a level 0 that is too long is found", async () => {
+  it("detect a level 0 with too many tables", async () => {
     const longer = { ...(await loadPolicy(SOUND))!, runs: 0 };
     const found = await runPolicyCrashCycles(longer, SOUND, SEED);
     expect(Object.keys(broken(found))).toEqual(["P4"]);
   });
 
-  it("too much that is not merged is found", async () => {
+  it("detect too much unmerged data", async () => {
     const loose = { ...findLoadedPolicy("tiered")!, onlyRuns: false };
     const found = await runPolicyCrashCycles(loose, "tiered", SEED);
     expect(Object.keys(broken(found))).toEqual(["spacePercentMax"]);
@@ -173,20 +181,20 @@ describe("in a store", () => {
     ["P3", "endless", "({ levels: [[t]] }) => t && { tables: [t.id], toLevel: 0 }"],
     ["P4", "idle", "() => undefined"],
   ])(
-    "a policy that breaks %s fails under that rule, and costs no key",
+    "report a policy that violates %s under that rule, and lose no key",
     async (rule, name, plan) => {
       const file = moduleWith(name, plan);
       const found = await runPolicyCrashCycles((await loadPolicy(file))!, file, SEED);
-      const message = rule === "plan" ? "fails: long" : `breaks ${rule}`;
+      const message = rule === "plan" ? "failed: long" : `violates rule ${rule}`;
       expect(broken(found)).toEqual({ [rule]: expect.stringContaining(message) });
     },
   );
 });
 
-describe("the tree of keys finds what a wrong merge does", () => {
+describe("KeyTree detects the effect of an incorrect merge", () => {
   const put = (key: number) => ({ key, isDelete: false });
   const remove = (key: number) => ({ key, isDelete: true });
-  /** Three tables of level 0, of which these are merged as if there was nothing else. */
+  /** Flushes three tables, and merges those from `first` to `end` while ignoring the rest. */
   function merged(first: number, end: number, toLevel: number): string | undefined {
     const tree = new KeyTree({ keyBytes: 2, putBytes: 100 });
     tree.flush([put(1), put(2)]);
@@ -206,9 +214,9 @@ describe("the tree of keys finds what a wrong merge does", () => {
 
   it.each([
     [0, 3, 1, undefined],
-    [0, 2, 0, "key 2 was deleted, and is back"],
-    [1, 2, 1, "key 1 has an old value"],
-  ] as const)("tables %i to %i into level %i", (first, end, toLevel, problem) => {
+    [0, 2, 0, "key 2 reappeared after it was deleted"],
+    [1, 2, 1, "key 1 has a stale value"],
+  ] as const)("when merging tables %i to %i into level %i", (first, end, toLevel, problem) => {
     expect(merged(first, end, toLevel)).toBe(problem);
   });
 });

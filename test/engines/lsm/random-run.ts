@@ -1,5 +1,6 @@
-// A random run of operations on a store of tiny levels, beside a sorted map that says what must
-// be read. Cursors and snapshots stay open over flushes and compactions, and are read later.
+// Runs random operations on a store with tiny levels, and checks every read against a map that
+// serves as the model. Cursors and snapshots stay open across flushes and compactions, and are read
+// later.
 
 import path from "node:path";
 import { expect } from "vitest";
@@ -28,11 +29,12 @@ const KEYS = 900;
 
 type Random = (below: number) => number;
 
+/** An open cursor or snapshot, with the state of the model at the time it was opened. */
 interface Held<T> {
-  readonly what: T;
+  readonly handle: T;
   readonly state: State;
   readonly options: ScanOptions;
-  /** Records that the cursor gave so far. */
+  /** The records that the cursor has returned so far. */
   readonly seen: string[];
 }
 
@@ -74,13 +76,16 @@ export class Run {
     return new Run(parts, await openRun(parts, tally), tally);
   }
 
-  /** Ends with everything read, compacted, read again and verified. */
+  /**
+   * Runs `count` random steps. Then reads all keys, compacts, reads them again and verifies the
+   * store.
+   */
   async steps(count: number): Promise<void> {
     for (this.#step = 0; this.#step < count; this.#step++) await this.#one();
     await this.#readAll();
     for (const held of this.#cursors) await this.#endCursor(held);
     this.#cursors = [];
-    for (const held of this.#snapshots) held.what.close();
+    for (const held of this.#snapshots) held.handle.close();
     this.#snapshots = [];
     await this.#done(this.#engine.compact(), "compact");
     await settle();
@@ -121,7 +126,7 @@ export class Run {
 
   #key(): string {
     const i = this.#parts.random(KEYS);
-    // Runs of neighbours, a few long ones, and the empty key.
+    // Most keys are short and adjacent; a few are long, and one is empty.
     if (i === 0) return "";
     return `${"p".repeat(i % 50 === 1 ? 300 : 0)}key${String(i).padStart(4, "0")}`;
   }
@@ -130,7 +135,7 @@ export class Run {
     return `${this.#step}+${[0, 20, 300, 900, 2500][this.#parts.random(5)]}`;
   }
 
-  /** One, or many at once, so that some have to wait. */
+  /** Puts one key, or occasionally a burst of keys so that some writes stall. */
   async #put(): Promise<void> {
     const writes: (void | Promise<void>)[] = [];
     for (let i = this.#parts.random(60) === 0 ? 120 : 1; i > 0; i--) {
@@ -142,12 +147,15 @@ export class Run {
     for (const write of writes) await this.#done(write, "put");
   }
 
-  /** What is still open when nothing is left to run waits for ever; a worker we await. */
+  /**
+   * Waits for an operation. With inline background work, fails if the operation is still pending
+   * when nothing is left to run. With a worker thread, a hang cannot be detected this way.
+   */
   #done<T>(promise: T | Promise<T>, what: string): T | Promise<T> {
     return this.#parts.background === "worker" ? promise : settled(promise, this.#what(what));
   }
 
-  /** One key, or a stretch of neighbours. */
+  /** Deletes one key, or occasionally a range of adjacent keys. */
   async #delete(): Promise<void> {
     const first = this.#parts.random(KEYS);
     const count = this.#parts.random(20) === 0 ? 60 : 1;
@@ -204,40 +212,40 @@ export class Run {
     if (this.#cursors.length >= 4) return;
     const options = this.#range();
     const state = new Map(this.#model);
-    this.#cursors.push({ what: this.#engine.scan(options), state, options, seen: [] });
+    this.#cursors.push({ handle: this.#engine.scan(options), state, options, seen: [] });
   }
 
   async #stepCursor(): Promise<void> {
     const at = this.#parts.random(4);
     const held = this.#cursors[at];
     if (held === undefined) return;
-    if (this.#parts.random(2) === 0) await drain(held.what, held.seen, 1);
+    if (this.#parts.random(2) === 0) await drain(held.handle, held.seen, 1);
     else {
       this.#cursors.splice(at, 1);
       await this.#endCursor(held);
     }
   }
 
-  async #endCursor({ what: cursor, state, options, seen }: Held<Cursor>): Promise<void> {
+  async #endCursor({ handle: cursor, state, options, seen }: Held<Cursor>): Promise<void> {
     await drain(cursor, seen);
     await cursor.close();
-    expectSame(seen, expected(state, options), this.#what("a cursor that was open"));
+    expectSame(seen, expected(state, options), this.#what("long-lived cursor"));
   }
 
   #takeSnapshot(): void {
-    if (this.#snapshots.length >= 3) this.#snapshots.shift()!.what.close();
+    if (this.#snapshots.length >= 3) this.#snapshots.shift()!.handle.close();
     const state = new Map(this.#model);
-    this.#snapshots.push({ what: this.#engine.snapshot(), state, options: {}, seen: [] });
+    this.#snapshots.push({ handle: this.#engine.snapshot(), state, options: {}, seen: [] });
   }
 
   async #readSnapshot(): Promise<void> {
     const held = this.#snapshots[this.#parts.random(3)];
     if (held === undefined) return;
-    const { what: snapshot, state } = held;
+    const { handle: snapshot, state } = held;
     for (let i = 0; i < 30; i++) {
       const key = this.#key();
       const found = decoded(await this.#engine.get(bytes(key), snapshot));
-      expect(found, this.#what(`get ${key} of a snapshot`)).toBe(state.get(key));
+      expect(found, this.#what(`get ${key} from a snapshot`)).toBe(state.get(key));
     }
     const options = { ...this.#range(), snapshot };
     const seen: string[] = [];
@@ -246,7 +254,7 @@ export class Run {
   }
 
   async #reopen(): Promise<void> {
-    for (const { what } of this.#cursors) await what.close();
+    for (const { handle } of this.#cursors) await handle.close();
     this.#cursors = [];
     this.#snapshots = [];
     await this.#engine.close();

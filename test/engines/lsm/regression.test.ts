@@ -1,5 +1,6 @@
-// Mistakes that stores of this kind have made (LevelDB issues 178, 200 and 320; told in own
-// words), and those that this one made once. Each is the shortest run that shows it.
+// Regression tests for bugs that other LSM stores have had (LevelDB issues 178, 200 and 320), and
+// for past bugs of this engine. Each test is the shortest sequence of operations that reproduces
+// the bug.
 
 import { describe, expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
@@ -21,7 +22,7 @@ async function keysOf(engine: Engine, options: Parameters<Engine["scan"]>[0]): P
 }
 
 describe("lsm does not", () => {
-  it("bring deleted keys back when it is compacted by hand (178)", async () => {
+  it("resurrect deleted keys in a manual compaction (LevelDB 178)", async () => {
     const engine = await openTiny(new MemoryFileSystem());
     for (let i = 0; i < 300; i++) await engine.put(key(i), LONG);
     await engine.compact();
@@ -37,7 +38,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("split the versions of a key over tables, however many a snapshot keeps", async () => {
+  it("split the versions of a key across tables, however many snapshots keep", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem);
     const snapshots = Array.from({ length: 40 }, () => {
@@ -47,7 +48,10 @@ describe("lsm does not", () => {
     await engine.put(key(4), LONG);
     await engine.put(key(6), LONG);
     await engine.compact();
-    expect(levelsByName(fileSystem).size, "tables of 4 KiB, but for that key").toBeLessThan(5);
+    expect(
+      levelsByName(fileSystem).size,
+      "tables are 4 KiB, except the one with that key",
+    ).toBeLessThan(5);
     await engine.delete(key(5));
     await engine.compact();
     expect(await engine.get(key(5))).toBeUndefined();
@@ -56,7 +60,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("lose a neighbour where a scan turns round between memtable and tables (200)", async () => {
+  it("skip a key in a reverse scan across memtable and tables (LevelDB 200)", async () => {
     const engine = await openTiny(new MemoryFileSystem());
     await engine.put(bytes("1"), bytes("b"));
     await engine.put(bytes("2"), bytes("c"));
@@ -72,7 +76,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("lose keys in a small loop of puts, deletes and snapshots (320)", async () => {
+  it("lose keys in a loop of puts, deletes and snapshots (LevelDB 320)", async () => {
     const engine = await openTiny(new MemoryFileSystem());
     const model = new Map<string, string>();
     for (let round = 0; round < 4000; round++) {
@@ -96,13 +100,13 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("drop a delete while what it hides is below, beyond the range of level 0", async () => {
+  it("drop a tombstone that hides a deeper value outside the key range of level 0", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem);
     for (let i = 0; i < 60; i++) await engine.put(key(i), LONG);
     await engine.compact();
     expect(Math.min(...levelsByName(fileSystem).values())).toBeGreaterThan(1);
-    // A delete that gets down to level 1, and then writes far away from it, table after table.
+    // Push a tombstone down to level 1, then flush many tables whose keys are far from it.
     await engine.delete(key(1));
     for (let round = 0; round < 40; round++) {
       for (let i = 50; i < 60; i++) {
@@ -117,7 +121,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("bring deleted keys back when it is tiered after it was leveled", async () => {
+  it("resurrect deleted keys after switching from leveled to tiered", async () => {
     const fileSystem = new MemoryFileSystem();
     const leveled = await openTiny(fileSystem);
     for (let i = 0; i < 60; i++) await leveled.put(key(i), LONG);
@@ -133,10 +137,10 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("take a write after a reopening for older than what is in tables", async () => {
+  it("treat a write after reopening as older than the data in tables", async () => {
     const fileSystem = new MemoryFileSystem();
     const first = await openTiny(fileSystem);
-    // The snapshot makes the table keep the sequences; the log is empty at the close.
+    // The snapshot makes the table keep its sequence numbers, and the log is empty at close.
     first.snapshot();
     for (let i = 0; i < 50; i++) await first.put(key(i % 5), bytes(`old${i}`));
     await first.compact();
@@ -150,7 +154,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("flush a memtable that has nothing in it", async () => {
+  it("flush an empty memtable", async () => {
     const fileSystem = new MemoryFileSystem();
     await (await openTiny(fileSystem)).close();
     for (const durability of ["group", "sync", "os"] as const) {

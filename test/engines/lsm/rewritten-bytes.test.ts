@@ -1,6 +1,6 @@
-// Goal: compactions end when writes do, and what they write for each byte put stays within the
-// bound that follows from the policy, for every trigger. Method: a store of plain numbers as keys,
-// which follows the plans after each memtable; no disk, and nothing of the engine but the planner.
+// Goal: compaction terminates when writes stop, and write amplification stays within the
+// theoretical bound of the policy, for every `level0Trigger`. Method: a model store with integer
+// keys that executes all plans after each flush. It uses only the engine's planner, and no disk.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -13,7 +13,7 @@ import type { Table } from "../../../engines/lsm/table.ts";
 import { TreeVersion } from "../../../engines/lsm/version.ts";
 import { seeded } from "../support/stores.ts";
 
-/** A tiered store that rewrites itself shows it late. */
+/** Memtables to flush. Excessive rewriting takes longer to show in a tiered store. */
 const MEMTABLES = { tiered: 4000, leveled: 2000 };
 const MEMTABLE_KEYS = 10;
 const TABLE_KEYS = 40;
@@ -21,8 +21,9 @@ const LEVEL_BASE_KEYS = 80;
 const TRIGGERS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
 
 /**
- * Keys are written once, or again and again; a table has as many bytes as keys. Memtables are
- * equal, or differ: some records compress better, and some memtables are not full.
+ * Keys are either written once or overwritten repeatedly. Each key counts as one byte. Memtables
+ * have equal sizes (`isEven`), or vary as they do when some records compress better and some
+ * memtables are flushed before they are full.
  */
 const LOADS = {
   "new keys": { keysMax: 2 ** 31, isEven: true },
@@ -48,18 +49,21 @@ class PlainStore {
     this.version = this.version.applyEdit(new Set(), placed);
   }
 
-  /** Follows plans until nothing is due. */
+  /** Executes plans until no compaction is due. */
   settle(what: string): void {
     for (let round = 0; ; round++) {
       const plan = planCompaction(this.version, this.#settings);
       const debtBytes = estimateCompactionDebtBytes(this.version, this.#settings);
       if (debtBytes > 0 !== (plan !== undefined)) {
-        expect.fail(`${what}: a debt of ${debtBytes}, and ${plan ? "a" : "no"} plan`);
+        expect.fail(
+          `${what}: the debt is ${debtBytes} bytes, but there is ${plan ? "a" : "no"} plan`,
+        );
       }
       if (plan === undefined) return;
-      // Each plan writes a byte at least.
-      if (round > 1000) expect.fail(`${what}: the compactions do not end`);
-      // Parts by range write the same bytes as a merge of all; others have tables between them.
+      // Each plan writes at least one byte.
+      if (round > 1000) expect.fail(`${what}: compaction does not terminate`);
+      // Parts that are split by key range write the same bytes as a single merge. Other parts have
+      // unrelated tables between them, and must be merged separately.
       const isDivided = plan.parts !== undefined && plan.parts[0]!.range === undefined;
       for (const { groups } of isDivided ? plan.parts! : [plan]) {
         const inputs = groups.flat();
@@ -82,7 +86,7 @@ class PlainStore {
 
   #write(keys: Uint32Array, maxSequence: number): Table {
     this.bytesWritten += keys.length;
-    const facts = {
+    const metadata = {
       id: ++this.#lastId,
       sizeBytes: keys.length,
       maxSequence,
@@ -90,7 +94,12 @@ class PlainStore {
       smallest: keyOf(keys[0]!),
       largest: keyOf(keys.at(-1)!),
     };
-    const table = { facts, keyCopies: facts, references: 0, deletesSkipped: 0 } as unknown as Table;
+    const table = {
+      metadata,
+      keyCopies: metadata,
+      references: 0,
+      deletesSkipped: 0,
+    } as unknown as Table;
     this.#keys.set(table, keys);
     return table;
   }
@@ -106,7 +115,7 @@ function joined(parts: readonly Uint32Array[]): Uint32Array {
   return all;
 }
 
-/** Sorts the keys in their place, and leaves each once. */
+/** Sorts the keys in place and removes duplicates. */
 function sorted(keys: Uint32Array): Uint32Array {
   keys.sort();
   let count = 0;
@@ -123,16 +132,18 @@ function keyOf(number: number): Uint8Array {
 }
 
 /**
- * Size-tiered: a run at least doubles each time it is merged, but for the oldest, which grows by
- * two thirds and is a small part of all that is written.
+ * Returns the bound on write amplification for size-tiered compaction. A run at least doubles each
+ * time it is merged. The exception is the oldest run, which grows by two thirds but accounts for
+ * only a small part of all writes.
  */
 function tieredBound(): number {
   return 1 + Math.log2(MEMTABLES.tiered);
 }
 
 /**
- * Leveled: the flush; level 0 merged with all of level 1; and for each further level the table, ten
- * times as much below it, and a table at either end that it overlaps in part.
+ * Returns the bound on write amplification for leveled compaction. It is the sum of the flush, the
+ * merge of level 0 with all of level 1, and for each deeper level: the table itself, ten times its
+ * size in the level below, and one partly overlapping table at each end.
  */
 function leveledBound({ level0Trigger }: PlanSettings, version: TreeVersion): number {
   const level0 = 1 + LEVEL_BASE_KEYS / (level0Trigger * MEMTABLE_KEYS);
@@ -145,7 +156,7 @@ describe("compactions", () => {
     TRIGGERS.map((level0Trigger) => ({ policy, level0Trigger })),
   );
   it.each(cases)(
-    "end, and rewrite bytes a bounded number of times: $policy, trigger $level0Trigger",
+    "terminate with bounded write amplification: $policy, trigger $level0Trigger",
     ({ policy, level0Trigger }) => {
       const settings: PlanSettings = {
         policy: findLoadedPolicy(policy)!,

@@ -1,4 +1,5 @@
-// What happened inside a store during a random run: so that a test knows that it went deep.
+// Counts the events inside a store during a random run, so that a test can assert that the run
+// exercised deep levels, compactions and stalls.
 
 import type { EngineEvent } from "../../../engines/engine.ts";
 
@@ -18,7 +19,7 @@ export class RunTally {
     if (kind === "stall") this.stalls++;
   }
 
-  /** The level of each table, by name; a table that went deeper was moved. */
+  /** Records the level of each table, by file name. A table that is now deeper counts as a move. */
   noteLevels(levels: ReadonlyMap<string, number>): void {
     for (const [name, level] of levels) {
       const before = this.#levels.get(name);

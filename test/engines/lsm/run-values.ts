@@ -1,11 +1,11 @@
-// What the random runs write, and how what they read is compared: values that tell which step wrote
-// them, and the records that a scan of a state has to give.
+// Values and comparisons for the random runs (random-run.ts). Each value identifies the step that
+// wrote it, and the expected result of a scan is computed from the model's state.
 
 import { expect } from "vitest";
 import type { Cursor, ScanOptions } from "../../../engines/engine.ts";
 import { bytes, text } from "../support/stores.ts";
 
-/** Each key's value, as the step that wrote it, and its length. */
+/** Maps each key to a summary of its value: `STEP+LENGTH`, where STEP is the step that wrote it. */
 export type State = ReadonlyMap<string, string>;
 
 export function encoded(value: string): Uint8Array {
@@ -21,16 +21,18 @@ export function decoded(value: Uint8Array | undefined): string | undefined {
   return isWhole ? name : `damaged ${written.slice(0, 60)}`;
 }
 
-/** Fails with the first difference: the whole would be pages. */
+/** Fails at the first difference, because a complete diff would be pages long. */
 export function expectSame(seen: readonly string[], wanted: readonly string[], what: string): void {
   for (let i = 0; i < Math.max(seen.length, wanted.length); i++) {
     if (seen[i] !== wanted[i]) {
-      expect.fail(`${what}: record ${i} is ${seen[i]}, not ${wanted[i]} (of ${wanted.length})`);
+      expect.fail(
+        `${what}: record ${i} is ${seen[i]}, expected ${wanted[i]} (of ${wanted.length} records)`,
+      );
     }
   }
 }
 
-/** `key=value` of each record of the scan, in its order. */
+/** Returns `key=value` for each record that the scan must return, in scan order. */
 export function expected(state: State, options: ScanOptions): string[] {
   const { gt, gte, lt, lte, reverse, limit = -1 } = options;
   const keys = [...state.keys()].filter((key) => {
@@ -39,13 +41,13 @@ export function expected(state: State, options: ScanOptions): string[] {
       return false;
     return !(lt !== undefined ? Buffer.compare(at, lt) >= 0 : lte && Buffer.compare(at, lte) > 0);
   });
-  // Plain ASCII: strings sort as their bytes do.
+  // The keys are ASCII, so string order equals byte order.
   keys.sort();
   if (reverse) keys.reverse();
   return (limit < 0 ? keys : keys.slice(0, limit)).map((key) => `${key}=${state.get(key)}`);
 }
 
-/** Adds what the cursor gives to `seen`, up to so many chunks. */
+/** Reads up to `chunks` chunks from the cursor, and appends their records to `seen`. */
 export async function drain(cursor: Cursor, seen: string[], chunks = Number.POSITIVE_INFINITY) {
   for (let i = 0; i < chunks; i++) {
     const chunk = await cursor.next();

@@ -1,7 +1,7 @@
-// Goal: scans return the newest records of several tables with blocks of usual size, whatever their
-// direction, start and limit, and whatever the caller writes into the chunks. Method: a seeded mix
-// of versions and deletes, compared with a Map. Later writes, which a snapshot does not see, make
-// the same scans go the long way (scan.ts).
+// Goal: scans return the newest records from several tables with normal-sized blocks, for any
+// direction, start and limit, even if the caller overwrites the returned chunks. Method: a seeded
+// mix of overwrites and deletes, compared with a Map. The same scans are then repeated on a
+// snapshot after further writes, which forces the general multi-version merge (scan.ts).
 
 import { expect, test } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
@@ -10,7 +10,7 @@ import { bytes, seeded, text } from "../support/stores.ts";
 import { openTiny, settle } from "./tiny-levels.ts";
 
 const KEYS = 3000;
-/** So often repeated, a number is longer than what is copied byte by byte. */
+/** This many repetitions make a value too long for the byte-by-byte copy path. */
 const LONG = 300;
 
 async function scanAndSpoil(engine: Engine, options: ScanOptions): Promise<string[]> {
@@ -30,7 +30,7 @@ async function scanAndSpoil(engine: Engine, options: ScanOptions): Promise<strin
   return seen;
 }
 
-test("scans copy what they return, block by block or value by value", async () => {
+test("scans return copies of the newest records, for any direction, range and limit", async () => {
   const engine = await openTiny(new MemoryFileSystem(), {
     cacheBytes: 1024 * 1024,
     settings: { blockBytes: 4096, tableBytes: 32 * 1024, levelBaseBytes: 64 * 1024 },
@@ -59,7 +59,7 @@ test("scans copy what they return, block by block or value by value", async () =
     options.push({ lt: bytes(from), limit: 1 + below(100), reverse: true });
     const range = { [below(2) ? "gt" : "gte"]: bytes(from), [below(2) ? "lt" : "lte"]: bytes(to) };
     options.push({ ...range, reverse: below(2) === 0, keysOnly: below(4) === 0 });
-    // One record has a way of its own (first-record.ts).
+    // A limit of 1 takes a separate code path (first-record.ts).
     options.push({ ...range, limit: 1, keysOnly: below(4) === 0 });
     options.push({ gte: bytes(from.slice(0, 3 + below(6))), limit: 1 });
   }
@@ -74,7 +74,7 @@ test("scans copy what they return, block by block or value by value", async () =
   };
   options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });
   await expectAll();
-  // The reads have had the tables unpacked.
+  // The reads above caused the tables to be unpacked into memory; scan them again in that form.
   await settle();
   await expectAll();
   const before = engine.snapshot();

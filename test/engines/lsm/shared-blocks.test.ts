@@ -1,5 +1,5 @@
-// Goal: threads find in the shared cache what another has added, and never a block that was
-// replaced or is being written.
+// Goal: a thread finds the blocks that another thread added to the shared cache, and never reads a
+// block that was evicted or is being written.
 
 import { expect, test } from "vitest";
 import { SharedBlocks } from "../../../engines/lsm/shared-blocks.ts";
@@ -7,12 +7,12 @@ import { Random } from "../../../workloads/random.ts";
 
 const BLOCK_BYTES = 64;
 
-/** What block `number` of a table holds: its own name, again and again. */
+/** Creates block `number` of a table, filled with repetitions of its own identifier. */
 function blockOf(table: number, number: number): Uint8Array {
   return Buffer.alloc(40 + (number % 30), `${table}/${number} `);
 }
 
-test("both threads find what either has added, and nothing else", () => {
+test("two views of a cache find each other's blocks, and never a wrong block", () => {
   const one = SharedBlocks.ofSize(64 * 1024, BLOCK_BYTES)!;
   const other = new SharedBlocks(one.memory);
   const random = new Random(1);
@@ -28,12 +28,12 @@ test("both threads find what either has added, and nothing else", () => {
       found++;
     }
   }
-  // There is room for some 600 of the 1,600 blocks.
+  // The cache holds about 600 of the 1,600 blocks.
   expect(found).toBeGreaterThan(4000);
   expect(found).toBeLessThan(12_000);
 });
 
-test("a frame whose writer ended in the middle is not read, and the others are", () => {
+test("a frame whose writer exited mid-write is skipped, and other frames stay readable", () => {
   const blocks = SharedBlocks.ofSize(8 * 200, BLOCK_BYTES)!;
   blocks.add(1, 1, blockOf(1, 1));
   blocks.add(1, 2, blockOf(1, 2));
@@ -44,7 +44,7 @@ test("a frame whose writer ended in the middle is not read, and the others are",
   expect(blocks.find(1, 2)).toEqual(Buffer.from(blockOf(1, 2)));
 });
 
-test("a block that is too long is not shared, and a small budget has no shared cache", () => {
+test("an oversized block is not shared, and a tiny budget gets no shared cache", () => {
   const blocks = SharedBlocks.ofSize(64 * 1024, BLOCK_BYTES)!;
   expect(blocks.add(1, 1, new Uint8Array(100))).toBe(false);
   expect(blocks.find(1, 1)).toBeUndefined();

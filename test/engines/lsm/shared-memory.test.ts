@@ -1,4 +1,5 @@
-// Goal: shared memory that a thread has dropped is freed, though V8 does not count it.
+// Goal: shared memory that a thread has released is freed, although V8 does not count it when
+// deciding to collect garbage.
 
 import { expect, test } from "vitest";
 import { releaseShared } from "../../../engines/lsm/shared-memory.ts";
@@ -6,7 +7,10 @@ import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 const MEBIBYTE = 2 ** 20;
 
-/** Makes memory that outlives collections of young objects; `onFreed` is called at its end. */
+/**
+ * Allocates shared memory that survives young-generation collections. `onFreed` is called when the
+ * memory is collected.
+ */
 function makeOld(sizeBytes: number, onFreed: () => void): FinalizationRegistry<void> {
   const memory = new SharedArrayBuffer(sizeBytes);
   const registry = new FinalizationRegistry<void>(onFreed);
@@ -15,8 +19,8 @@ function makeOld(sizeBytes: number, onFreed: () => void): FinalizationRegistry<v
   return registry;
 }
 
-test("memory is freed once 64 MiB were dropped", async () => {
-  // V8 may collect by itself now and then, but not each time.
+test("shared memory is freed once 64 MiB have been released", async () => {
+  // Repeat the test, because V8 may occasionally collect on its own, but not in every round.
   for (let round = 0; round < 5; round++) {
     let isFreed = false;
     const registry = makeOld(16 * MEBIBYTE, () => {

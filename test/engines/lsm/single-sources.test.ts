@@ -4,7 +4,7 @@ import { BlockBuilder, type EntryRun } from "../../../engines/lsm/block.ts";
 import { EntrySource } from "../../../engines/lsm/entry-source.ts";
 import { SingleVersionMerger } from "../../../engines/lsm/single-sources.ts";
 
-/** A source whose blocks have so many keys, each with the number of the source as its value. */
+/** Creates a source with `perBlock` keys in each block. Every value is the source's `number`. */
 function sourceOf(keys: readonly Buffer[], number: number, perBlock: number, reverse: boolean) {
   const blocks: Uint8Array[] = [];
   for (let from = 0; from < keys.length; from += perBlock) {
@@ -22,7 +22,8 @@ function sourceOf(keys: readonly Buffer[], number: number, perBlock: number, rev
   return new EntrySource({ fill, origin: { deletesSkipped: 0 } }, reverse, undefined);
 }
 
-// Few beginnings and few bytes give keys that are equal, prefixes of others, and equal in the head.
+// With few prefixes and byte values, keys are often equal, are prefixes of each other, or share the
+// leading bytes (the head) that the merger compares first.
 const key = fc
   .tuple(
     fc.constantFrom("", "aaaaaaaa", "aaaaaaaz", "aazzzzzzzzzz", "z"),
@@ -34,24 +35,27 @@ const keys = fc
   .uniqueArray(key, { selector: (each) => each.toString("hex"), maxLength: 60, size: "max" })
   .map((each) => each.sort(Buffer.compare));
 
-test.each([false, true])("each key comes once, of the newest source (reverse: %s)", (reverse) => {
-  const sizes = fc.integer({ min: 1, max: 9 });
-  const merges = (parts: Buffer[][], perBlock: number, perRenewal: number) => {
-    const newest = new Map<string, number>();
-    for (const [number, part] of [...parts.entries()].reverse()) {
-      for (const each of part) newest.set(each.toString("hex"), number);
-    }
-    const expected = [...newest].sort(([a], [b]) => (a < b === reverse ? 1 : -1));
-    const sources = parts.map((part, number) => sourceOf(part, number, perBlock, reverse));
-    const merged = new SingleVersionMerger(sources, reverse, () => {});
-    const found: [string, number][] = [];
-    for (let top = merged.top; top !== undefined; top = merged.top) {
-      const bytes = top.run.keys.subarray(top.keyStart, top.keyStart + top.keyLength);
-      found.push([Buffer.from(bytes).toString("hex"), top.run.values[top.valueStart]!]);
-      merged.advance();
-      if (found.length % perRenewal === 0) merged.recomputeHeads();
-    }
-    expect(found).toEqual(expected);
-  };
-  fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, merges), { seed: 1 });
-});
+test.each([false, true])(
+  "yields each key once, from its newest source (reverse: %s)",
+  (reverse) => {
+    const sizes = fc.integer({ min: 1, max: 9 });
+    const merges = (parts: Buffer[][], perBlock: number, perRenewal: number) => {
+      const newest = new Map<string, number>();
+      for (const [number, part] of [...parts.entries()].reverse()) {
+        for (const each of part) newest.set(each.toString("hex"), number);
+      }
+      const expected = [...newest].sort(([a], [b]) => (a < b === reverse ? 1 : -1));
+      const sources = parts.map((part, number) => sourceOf(part, number, perBlock, reverse));
+      const merged = new SingleVersionMerger(sources, reverse, () => {});
+      const found: [string, number][] = [];
+      for (let top = merged.top; top !== undefined; top = merged.top) {
+        const bytes = top.run.keys.subarray(top.keyStart, top.keyStart + top.keyLength);
+        found.push([Buffer.from(bytes).toString("hex"), top.run.values[top.valueStart]!]);
+        merged.advance();
+        if (found.length % perRenewal === 0) merged.recomputeHeads();
+      }
+      expect(found).toEqual(expected);
+    };
+    fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, merges), { seed: 1 });
+  },
+);

@@ -1,6 +1,6 @@
-// Goal: a store takes at most the space that its setting allows, however fast keys are overwritten,
-// and writers never wait for long. Method: a disk in memory, and background work that gets a turn
-// only after as many writes as would leave it far behind.
+// Goal: a store stays within the disk space that `spacePercentMax` allows, however fast keys are
+// overwritten, and writers never stall for long. Method: an in-memory disk, and background work
+// that runs only after bursts of writes, so that it would fall far behind without back-pressure.
 
 import { expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
@@ -11,10 +11,10 @@ import { openTiny, settle } from "./tiny-levels.ts";
 
 const KIB = 1024;
 const VALUE = Buffer.alloc(1000, "v");
-/** Data of 110 memtables. */
+/** The records fill 110 memtables. */
 const RECORDS = 7000;
 const DATA_BYTES = RECORDS * (4 + VALUE.length);
-/** Writes for each turn of the background, which merges 64 KiB in it. */
+/** Writes per step of background work. One step merges 64 KiB. */
 const BURST = 32;
 const SEED = 1;
 const SETTINGS = {
@@ -40,9 +40,9 @@ function bytesOnDisk(disk: MemoryFileSystem): number {
 }
 
 interface Seen {
-  /** The most bytes on disk per byte of data. */
+  /** The peak number of bytes on disk per byte of data. */
   readonly peak: number;
-  /** The most steps of a compaction that a burst waited for. */
+  /** The largest number of compaction steps that a burst waited for. */
   readonly longestWait: number;
 }
 
@@ -64,7 +64,7 @@ async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Pr
   return { peak, longestWait };
 }
 
-it("overwrites keep the space below the limit, and wait for a few steps at most", async () => {
+it("overwrites stay within the space limit, and stall only briefly", async () => {
   const disk = new MemoryFileSystem();
   const engine = await openTiny(disk, { settings: SETTINGS });
   const each = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
@@ -78,6 +78,6 @@ it("overwrites keep the space below the limit, and wait for a few steps at most"
   );
   await engine.close();
   expect(peak, `seed ${SEED}`).toBeLessThan(1.3);
-  // The whole store has 110 steps.
+  // Compacting the entire store would take 110 steps.
   expect(longestWait, `seed ${SEED}`).toBeLessThan(100);
 });

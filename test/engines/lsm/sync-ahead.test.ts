@@ -1,6 +1,6 @@
-// Goal: a log is synced in the background before it is full, no writer waits for that, and a
-// failure ends all writes. Method: a real store, in which the test ends the syncs of each further
-// descriptor of a log.
+// Goal: a log is synced in the background before it is full, no writer waits for that sync, and a
+// failed sync makes the store read-only. Method: a real store, where the test controls when each
+// sync on a log's second file descriptor completes.
 
 import path from "node:path";
 import { afterEach, describe, expect, it, vi } from "vitest";
@@ -10,7 +10,7 @@ import { bytes, inTempDir } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
 const MIB = 1024 * 1024;
-/** A record has a little less than a sixteenth of a MiB. */
+/** A record with this value is slightly smaller than 1/16 MiB. */
 const VALUE = new Uint8Array(MIB / 16 - 64);
 
 interface Watched {
@@ -59,8 +59,8 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-describe("the sync ahead of a full log", () => {
-  it("begins at half of each log, and again at half of the rest", async () => {
+describe("the background sync of a log that is filling up", () => {
+  it("starts when a log is half full, and again at half of the remainder", async () => {
     await withStore({}, async ({ syncs, write }) => {
       const counts: number[] = [];
       for (const mib of [1.75, 0.5, 0.5, 0.5, 2, 1.25]) {
@@ -74,14 +74,14 @@ describe("the sync ahead of a full log", () => {
     });
   });
 
-  it("holds no writer back, and runs alone", async () => {
+  it("blocks no writer, and never overlaps another such sync", async () => {
     await withStore({}, async ({ syncs, write }) => {
       await write(7);
       expect(syncs).toHaveLength(1);
     });
   });
 
-  it("ends all writes when it fails", async () => {
+  it("makes the store read-only when it fails", async () => {
     await withStore({}, async ({ engine, syncs, write }) => {
       await write(2.25);
       syncs[0]!.reject(Object.assign(new Error("the device failed"), { code: "EIO" }));
@@ -92,7 +92,7 @@ describe("the sync ahead of a full log", () => {
   });
 
   const others = [{ scratch: true }, { durability: "group" }, { background: "inline" }] as const;
-  it.each(others)("is left out with %o", async (options) => {
+  it.each(others)("is skipped with %o", async (options) => {
     await withStore(options, async ({ syncs, write }) => {
       await write(3);
       expect(syncs).toEqual([]);

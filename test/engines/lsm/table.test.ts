@@ -1,5 +1,5 @@
-// Goal: a table gives back its entries by key and by range, forward and back, for every size of
-// block. Method: random entries against a search through the list; corners one by one.
+// Goal: a table returns its entries by key and by range, in both directions, for every block size.
+// Method: random entries checked against a linear search, and one test for each edge case.
 
 import { describe, expect, it } from "vitest";
 import { EntryRun, LookupResult } from "../../../engines/lsm/block.ts";
@@ -33,11 +33,11 @@ function tableOf(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE)
   const fileSystem = new MemoryFileSystem();
   const facts = writeTable(fileSystem, 7, entries, options);
   const file = fileSystem.openSync(getTablePath(STORE_DIR, 7), "read");
-  expect(readTableMetadata(file, 7), "the file says what the writer says").toEqual(facts);
+  expect(readTableMetadata(file, 7), "the stored metadata equals the writer's").toEqual(facts);
   return openTable(fileSystem, facts);
 }
 
-/** The same table, read from an image. */
+/** Like the function above, but the table is read from its unpacked in-memory image. */
 function unpackedTableOf(entries: readonly Entry[], options?: TableOptions): Table {
   const fileSystem = new MemoryFileSystem();
   const facts = writeTable(fileSystem, 7, entries, options);
@@ -46,7 +46,7 @@ function unpackedTableOf(entries: readonly Entry[], options?: TableOptions): Tab
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   table.installImage(step.value.image!);
-  // With its index in memory it needs the file no more.
+  // Once the index is loaded, the table no longer needs its file.
   table.map();
   table.file.closeSync();
   return table;
@@ -58,7 +58,7 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
     (entry) => Buffer.compare(entry.key, key) === 0 && entry.sequence <= sequence,
   );
   if (!table.covers(key)) {
-    expect(expected, `${what} is covered`).toBeUndefined();
+    expect(expected, `${what} must be outside the table's key range`).toBeUndefined();
     return;
   }
   const seeker = new TableSeeker();
@@ -72,7 +72,7 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
   }
 }
 
-/** Keys with sequences from the bound on, in its direction. */
+/** Returns `key@sequence` for each entry from `start` onwards, in the given direction. */
 function scanned(tables: readonly Table[], reverse: boolean, start: Bound): string[] {
   const options = { reverse, start, aheadBytesMax: 1024, onRead: () => {} };
   const source = new EntrySource(new TableFeeder(tables, options), reverse, start, new EntryRun());
@@ -94,12 +94,13 @@ function expectScan(tables: readonly Table[], entries: readonly Entry[], start: 
     if (reverse) expected.reverse();
     const names = expected.map((e) => `${Buffer.from(e.key).toString("hex")}@${e.sequence}`);
     const { key, inclusive } = start;
-    const what = `${reverse ? "back" : "on"} from ${Buffer.from(key).toString("hex")} ${inclusive}`;
+    const what =
+      `${reverse ? "back" : "forward"} from ` + `${Buffer.from(key).toString("hex")} ${inclusive}`;
     expect(scanned(tables, reverse, start), what).toEqual(names);
   }
 }
 
-/** Each block's keys, read from the file. */
+/** Reads the keys of each block from the file. */
 function keysOfBlocks(table: Table): Uint8Array[][] {
   const { offsets, blockCount } = table.map().index;
   const reader = new BlockReader(table.file, table.metadata.id);
@@ -118,7 +119,7 @@ describe("a table", () => {
     { blockBytes: 256, filterBitsPerKey: 10, compress: true },
     { blockBytes: 4096, filterBitsPerKey: 10, compress: true },
     { blockBytes: 256, filterBitsPerKey: 10, compress: true, isUnpacked: true },
-  ])("gives back random entries by key and by range: %o", ({ isUnpacked = false, ...options }) => {
+  ])("returns random entries by key and by range: %o", ({ isUnpacked = false, ...options }) => {
     for (let seed = 1; seed <= 12; seed++) {
       const random = seeded(seed);
       const entries = randomEntries(random, 1 + random(250), 1000);
@@ -138,7 +139,7 @@ describe("a table", () => {
     }
   });
 
-  it("has its versions of a key in one block, and bounds that tell blocks apart", () => {
+  it("keeps all versions of a key in one block, which the index finds", () => {
     const random = seeded(3);
     const entries = randomEntries(random, 400, 1);
     const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
@@ -152,7 +153,7 @@ describe("a table", () => {
     }
   });
 
-  it("has keys that only zeros and their ends tell apart, across blocks", () => {
+  it("distinguishes keys across blocks that differ only in trailing zeros and ones", () => {
     const keys = [0, 1, 2, 3, 4, 5, 6, 7, 8, 9].flatMap((zeros) => [
       Uint8Array.from([0x61, ...new Uint8Array(zeros)]),
       Uint8Array.from([0x61, ...new Uint8Array(zeros), 1]),
@@ -168,7 +169,7 @@ describe("a table", () => {
     }
   });
 
-  it("may have one entry, an empty key, and nothing else", () => {
+  it("can hold a single entry, with an empty, short or maximum-length key", () => {
     for (const key of [new Uint8Array(0), bytes("k"), new Uint8Array(65_535).fill(0xff)]) {
       const entries = [put(key, 2 ** 40, new Uint8Array(0))];
       for (const table of [tableOf(entries), unpackedTableOf(entries)]) {
@@ -180,7 +181,7 @@ describe("a table", () => {
     }
   });
 
-  it("has values beyond its blocks and its write buffer, and keys of 64 KiB", () => {
+  it("holds values larger than a block or the write buffer, and 64 KiB keys", () => {
     const long = (last: number) => new Uint8Array(65_535).fill(1).fill(last, 65_534);
     const entries = [
       put(bytes("\0"), 1, new Uint8Array(300_000).fill(5)),
@@ -199,7 +200,7 @@ describe("a table", () => {
     }
   });
 
-  it("is read with others that follow it as one", () => {
+  it("is scanned together with adjacent tables as one sorted run", () => {
     const fileSystem = new MemoryFileSystem();
     const entries = randomEntries(seeded(4), 300, 1);
     const cuts = entries.flatMap(({ key }, i) => {
@@ -217,7 +218,7 @@ describe("a table", () => {
     }
   });
 
-  it("says what is in it", () => {
+  it("reports its counts, sizes and bounds in its metadata", () => {
     const entries = randomEntries(seeded(8), 100, 500);
     const { metadata } = tableOf(entries);
     expect(metadata.entryCount).toBe(100);
@@ -229,7 +230,7 @@ describe("a table", () => {
     expect(metadata.largest).toEqual(entries.at(-1)!.key);
   });
 
-  it("is not written when its tail is beyond what its footer can say", () => {
+  it("never gets a footer whose offset was truncated to 32 bits", () => {
     let footer: Uint8Array;
     try {
       footer = encodeFooter(2 ** 32 + 5, 100);
@@ -237,6 +238,8 @@ describe("a table", () => {
       expect((error as Error).name).toMatch(/AssertionError|EngineError/);
       return;
     }
-    expect(footer, "a footer that says another offset").not.toEqual(encodeFooter(5, 100));
+    expect(footer, "the footer must not encode a truncated offset").not.toEqual(
+      encodeFooter(5, 100),
+    );
   });
 });

@@ -1,5 +1,6 @@
-// An lsm store whose levels are a few tables each, so that a small test fills several; what a
-// folder holds beside what its manifest lists; and waiting for background work that runs inline.
+// Helpers for lsm tests: a store with only a few tables per level, so that a small test fills
+// several levels; a comparison of a folder with its manifest; and waiting for inline background
+// work.
 
 import path from "node:path";
 import { expect } from "vitest";
@@ -12,7 +13,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 export type Settings = EngineOptions["settings"];
 
-/** Level 1 has one table, level 2 ten. */
+/** Level 1 holds one table, and level 2 holds ten. */
 export const TINY_LEVELS: Settings = {
   memtableBytes: 64 * 1024,
   blockBytes: 128,
@@ -32,7 +33,7 @@ export function openTiny(
       dir: STORE_DIR,
       fileSystem,
       background: "inline",
-      // Room for two memtables, and a cache of a few blocks.
+      // Enough for two memtables and a cache of a few blocks.
       cacheBytes: 2 * 64 * 1024 + 6000,
       ...rest,
       settings: { ...TINY_LEVELS, ...settings },
@@ -40,14 +41,14 @@ export function openTiny(
   );
 }
 
-/** Names of tables and logs that are there, and those that the manifest lists. */
+/** Asserts that the data files in the folder are exactly those that the manifest lists. */
 export function expectOnlyListed(fileSystem: FileSystem, what: string, dir = STORE_DIR): void {
   const listed = readManifest(fileSystem, dir)!.map(({ name }) => name);
   const there = fileSystem.listSync(dir).filter((name) => /\.(sst|val|log|tmp)$/.test(name));
-  expect(there, `${what}: files and manifest`).toEqual(listed.sort());
+  expect(there, `${what}: the files must match the manifest`).toEqual(listed.sort());
 }
 
-/** Level of each table, by name, as the manifest has it. */
+/** Reads the level of each table from the manifest, keyed by file name. */
 export function levelsByName(fileSystem: FileSystem, dir = STORE_DIR): Map<string, number> {
   const tables = (readManifest(fileSystem, dir) ?? []).filter(({ level }) => level !== undefined);
   return new Map(tables.map(({ name, level }) => [name, level!]));
@@ -58,15 +59,15 @@ export function tablesOf(fileSystem: FileSystem, dir = STORE_DIR): string[] {
   return names.map((name) => path.join(dir, name));
 }
 
-/** Far more turns of the microtask queue than the longest inline work here has steps. */
+/** Far more microtask ticks than the longest inline background job in these tests needs. */
 const TURNS_MAX = 20_000;
 
-/** Lets inline work come to its end: it waits for nothing but its turn. */
+/** Lets inline background work finish. That work only ever waits for the microtask queue. */
 export async function settle(): Promise<void> {
   for (let turn = 0; turn < TURNS_MAX / 10; turn++) await undefined;
 }
 
-/** The promise's value; fails when it is not settled though nothing is left to run. */
+/** Returns the promise's value, and fails if it is still pending when nothing is left to run. */
 export async function settled<T>(promise: T | Promise<T>, what: string): Promise<T> {
   if (!(promise instanceof Promise)) return promise;
   let isSettled = false;
@@ -75,6 +76,6 @@ export async function settled<T>(promise: T | Promise<T>, what: string): Promise
   };
   promise.then(note, note);
   for (let turn = 0; turn < TURNS_MAX && !isSettled; turn++) await undefined;
-  if (!isSettled) expect.fail(`${what}: it waits for ever`);
+  if (!isSettled) expect.fail(`${what}: the operation hangs`);
   return promise;
 }

@@ -1,5 +1,6 @@
-// Goal: tables that reads use are unpacked while the store fits into its cache, and only then; no
-// answer changes by it. Method: the counters tell whether a read needed a file.
+// Goal: frequently read tables are unpacked into memory only while the store fits in its cache, and
+// unpacking never changes the result of a read. Method: the engine's counters show whether a read
+// accessed a file.
 
 import { expect, it } from "vitest";
 import type { Engine, Snapshot } from "../../../engines/engine.ts";
@@ -10,7 +11,7 @@ import { openTiny, settle, tablesOf } from "./tiny-levels.ts";
 const KEYS = 2000;
 const key = (i: number) => bytes(`key${String(i).padStart(5, "0")}`);
 const value = (i: number) => bytes(`${i}:${"v".repeat(60)}`);
-/** One table of many blocks, which has room in the cache. */
+/** Options that produce one table of many blocks, which fits in the cache. */
 const ROOMY = {
   cacheBytes: 2 * 1024 * 1024,
   settings: { tableBytes: 2 ** 20, levelBaseBytes: 2 ** 20 },
@@ -28,12 +29,14 @@ async function readFrom(engine: Engine, from: number, to: number): Promise<void>
   await settle();
 }
 
-it("a table is read from memory once an eighth of it was needed", async () => {
+it("a table is served from memory once an eighth of it has been read", async () => {
   const engine = await filled(new MemoryFileSystem());
   await readFrom(engine, 0, KEYS / 10);
   const few = engine.stats();
   await readFrom(engine, KEYS / 10, KEYS / 10 + 10);
-  expect(engine.stats().cacheMisses, "a tenth is not enough").toBeGreaterThan(few.cacheMisses!);
+  expect(engine.stats().cacheMisses, "reading a tenth must not unpack it").toBeGreaterThan(
+    few.cacheMisses!,
+  );
   await readFrom(engine, 0, KEYS / 5);
   const unpacked = engine.stats();
   await readFrom(engine, 0, KEYS);
@@ -45,7 +48,7 @@ it("a table is read from memory once an eighth of it was needed", async () => {
   await engine.close();
 });
 
-it("a store that outgrows its cache goes back to single blocks", async () => {
+it("a store that outgrows its cache falls back to caching single blocks", async () => {
   const engine = await filled(new MemoryFileSystem());
   await readFrom(engine, 0, KEYS);
   for (let i = KEYS; i < 30 * KEYS; i++) await engine.put(key(i), value(i));
@@ -59,7 +62,7 @@ it("a store that outgrows its cache goes back to single blocks", async () => {
   await engine.close();
 });
 
-it("a damaged table is not unpacked, and still tells where the damage is", async () => {
+it("a damaged table is not unpacked, and a read still reports the damaged file", async () => {
   const fileSystem = new MemoryFileSystem();
   const engine = await filled(fileSystem);
   const [file] = tablesOf(fileSystem);
@@ -76,7 +79,7 @@ it("a damaged table is not unpacked, and still tells where the damage is", async
   await engine.close();
 });
 
-it("reads do not try a failed flush again", async () => {
+it("reads do not retry a failed flush", async () => {
   const fileSystem = new MemoryFileSystem();
   let flushes = 0;
   const engine = await openTiny(fileSystem, {
@@ -88,7 +91,7 @@ it("reads do not try a failed flush again", async () => {
   for (let i = 0; i < KEYS; i++) await engine.put(key(i), value(i));
   await engine.compact();
   const before = flushes;
-  // There is room for the next log, but for no table.
+  // The disk has space for the next log, but not for a table.
   const bytes = [...fileSystem.files().values()].reduce((sum, file) => sum + file.length, 0);
   fileSystem.disk.capacityBytes = bytes + 66 * 1024;
   for (let i = 0; flushes === before; i++) await engine.put(key(i), value(i));
@@ -100,7 +103,7 @@ it("reads do not try a failed flush again", async () => {
   await engine.close();
 });
 
-it("reads are right while tables come, are unpacked, and go", async () => {
+it("reads are correct while tables are created, unpacked and removed", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const random = seeded(seed);
     const engine = await openTiny(new MemoryFileSystem(), { cacheBytes: 1024 * 1024 });

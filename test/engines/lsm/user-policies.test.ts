@@ -1,5 +1,6 @@
-// Goal: a policy of the user decides what is merged, and one that breaks a rule harms neither the
-// records nor writes for which there is room. Method: modules in files, and stores in memory.
+// Goal: a custom compaction policy decides which tables are merged. A policy that violates a rule
+// (P1 to P4, see engines/lsm/policy.ts) loses no records, and writes succeed until level 0 is full.
+// Method: policy modules in temp files, and in-memory stores.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -28,7 +29,7 @@ const policyOf = (plan: string, runs = 4): string =>
 const VALUE = Buffer.alloc(1000, "v");
 const keyOf = (i: number) => bytes(String((i * 7) % 1000).padStart(4, "0"));
 
-/** Fills so many memtables with keys that all tables have in common. */
+/** Fills the given number of memtables, with keys chosen so that all tables overlap. */
 async function fill(engine: Engine, memtables: number): Promise<void> {
   for (let i = 0; i < memtables * 62; i++) await settled(engine.put(keyOf(i), VALUE), `put ${i}`);
   await settle();
@@ -38,8 +39,8 @@ function countOf(engine: Engine): number {
   return Array.from({ length: 1000 }, (_, i) => engine.get(keyOf(i))).filter(Boolean).length;
 }
 
-describe("a policy of the user", () => {
-  it("gets plain data, and has its choice merged with what overlaps there", async () => {
+describe("a custom compaction policy", () => {
+  it("receives plain data, and its chosen tables are merged into the target level", async () => {
     const compaction = policyOf(`plan: ({ levels, ...settings }) => {
       globalThis.seen = JSON.parse(JSON.stringify({ table: levels[0][0], settings }));
       const tables = levels[0].map(({ id }) => id);
@@ -61,7 +62,7 @@ describe("a policy of the user", () => {
     await engine.close();
   });
 
-  it("may write into the keys that it gets", async () => {
+  it("can modify the keys that it receives without harming the store", async () => {
     const fileSystem = new MemoryFileSystem();
     const compaction = policyOf(`plan: ({ levels }) => {
       for (const { smallest, largest } of levels.flat()) smallest.fill(255), largest.reverse();
@@ -79,30 +80,30 @@ describe("a policy of the user", () => {
   });
 
   it.each([
-    ["fails: no idea", 'plan: () => { throw new Error("no idea"); }'],
-    ["breaks P1: it is a promise", 'plan: async () => { throw new Error("later"); }'],
-    ["breaks P1: it names no tables", "plan: () => ({ toLevel: 1 })"],
+    ["failed: no idea", 'plan: () => { throw new Error("no idea"); }'],
+    ["violates rule P1: the plan is a promise", 'plan: async () => { throw new Error("later"); }'],
+    ["violates rule P1: the plan lists no tables", "plan: () => ({ toLevel: 1 })"],
     ["twice", "plan: ({levels: [[t]]}) => t && { tables: [t.id, t.id], toLevel: 1 }"],
-    ["breaks P1: table 999 is not in", "plan: () => ({ tables: [999], toLevel: 1 })"],
+    ["violates rule P1: table 999 is not in", "plan: () => ({ tables: [999], toLevel: 1 })"],
     ["to level 7", "plan: ({levels: [[t]]}) => t && { tables: [t.id], toLevel: 7 }"],
     [
-      "breaks P2: it leaves out table",
+      "violates rule P2: the plan omits table",
       "plan: ({levels: [[t, older]]}) => older && { tables: [t.id], toLevel: 1 }",
     ],
     [
-      "breaks P2: it leaves out table",
+      "violates rule P2: the plan skips table",
       "plan: ({levels: [[t, , older]]}) => older && { tables: [t.id, older.id], toLevel: 0 }",
     ],
-    ["breaks P4", "plan: () => undefined"],
-    ["breaks P3", "plan: ({levels: [[t]]}) => t && { tables: [t.id], toLevel: 0 }"],
-  ])("that %s is named, and the store stays whole", async (message, plan) => {
+    ["violates rule P4", "plan: () => undefined"],
+    ["violates rule P3", "plan: ({levels: [[t]]}) => t && { tables: [t.id], toLevel: 0 }"],
+  ])("with a bug is reported, and the store stays intact: %s", async (message, plan) => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem, { settings: { compaction: policyOf(plan) } });
     await fill(engine, 8);
     expect(engine.stats().recovery?.backgroundFailure).toContain(message);
     expect(engine.stats().compactionDebtBytes).toBe(0);
     expect(countOf(engine)).toBe(496);
-    await expect(fill(engine, 40), "until there is no room").rejects.toMatchObject({
+    await expect(fill(engine, 40), "once level 0 is full").rejects.toMatchObject({
       code: "ENGINE_UNAVAILABLE",
       message: expect.stringContaining("compaction policy mine"),
     });
@@ -116,7 +117,7 @@ describe("a policy of the user", () => {
     await again.close();
   });
 
-  it("that never ends beside a long merge is stopped", async () => {
+  it("that plans endlessly during a long merge is stopped", async () => {
     const compaction = policyOf(`plan: ({ levels: [runs, below] }) => {
       const tables = runs.map(({ id }) => id);
       if (runs.length > 1) return { tables, toLevel: 1 };
@@ -146,7 +147,7 @@ describe("a policy of the user", () => {
     expect(before, "merges since the last flush").toBeGreaterThan(10);
     await settle();
     expect(merges).toBe(before);
-    expect(engine.stats().recovery?.backgroundFailure).toContain("breaks P3");
+    expect(engine.stats().recovery?.backgroundFailure).toContain("violates rule P3");
     open();
     await settle();
     expect(countOf(engine)).toBe(372);
@@ -154,7 +155,7 @@ describe("a policy of the user", () => {
     spy.mockRestore();
   });
 
-  it("is imported by `prepare`, after which an open needs no real file", async () => {
+  it("is imported by `prepare`, so opening no longer needs its file", async () => {
     const compaction = policyOf("plan: () => undefined");
     await lsmModule.prepare!({ compaction });
     fs.rmSync(compaction);
@@ -162,7 +163,7 @@ describe("a policy of the user", () => {
     await engine.close();
   });
 
-  it("that is missing is refused, but for a store that had it, which goes on", async () => {
+  it("that is missing is rejected for a new store, but an existing store falls back", async () => {
     const fileSystem = new MemoryFileSystem();
     const compaction = policyOf("plan: () => undefined");
     const gone = `${compaction}.gone.mjs`;
@@ -176,7 +177,7 @@ describe("a policy of the user", () => {
     await engine.close();
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     const again = await opened(gone);
-    expect(warn.mock.calls.join()).toContain("is opened with leveled");
+    expect(warn.mock.calls.join()).toContain("with leveled instead");
     warn.mockRestore();
     expect(countOf(again)).toBe(186);
     await again.close();
@@ -186,21 +187,19 @@ describe("a policy of the user", () => {
     ["`plan` is not a function", "export const policy = { name: 'a', runs: 4 };"],
     ["`runs` must be", "export default { name: 'a', runs: 21, plan() {} };"],
     ["`plan` is not a function", "export const other = 1;"],
-    ["does not load", "export const ="],
-  ])("is refused at the open: %s", async (message, code) => {
+    ["cannot load compaction policy", "export const ="],
+  ])("that is invalid is rejected at open: %s", async (message, code) => {
     const settings = { compaction: moduleWith(code) };
     const opened = openTiny(new MemoryFileSystem(), { settings });
     await expect(opened).rejects.toThrow(message);
   });
 
-  it("contradicts `tiered`, and a ratio needs its space", async () => {
+  it("setting must agree with `tiered`, and sizeRatio with spacePercentMax", async () => {
     const opened = (settings: object) =>
       openTiny(new MemoryFileSystem(), { settings: { ...settings } });
-    await expect(opened({ tiered: true, compaction: "leveled" })).rejects.toThrow(
-      "leave tiered out",
-    );
+    await expect(opened({ tiered: true, compaction: "leveled" })).rejects.toThrow("remove tiered");
     await expect(opened({ sizeRatio: 4, spacePercentMax: 130 })).rejects.toThrow(
-      "need spacePercentMax 156",
+      "requires spacePercentMax of at least 156",
     );
     for (const settings of [{ tiered: true, compaction: "tiered" }, { sizeRatio: 4 }]) {
       await (await opened(settings)).close();

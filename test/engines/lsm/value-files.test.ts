@@ -1,6 +1,6 @@
-// Goal: large values are kept apart from their keys, are found there, and their room is given back;
-// damage is told by its place. Method: stores with values on both sides of the limit, looked at
-// through the engine and on their disk.
+// Goal: large values are stored separately from their keys and read back correctly, their space is
+// reclaimed, and corruption is reported with its file and offset. Method: stores with values above
+// and below `largeValueBytes`, inspected through the engine and on disk.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -50,15 +50,15 @@ async function rest(cursor: Cursor): Promise<string[]> {
   return seen;
 }
 
-describe("large values of lsm", () => {
-  it("come back by get and by scans of both directions, also when they moved", async () => {
+describe("large values in lsm", () => {
+  it("are returned by gets and by scans in both directions, also after compaction", async () => {
     const fileSystem = new MemoryFileSystem();
     let engine = await open(fileSystem);
     for (let round = 0; round < 4; round++) {
       const expected = await fill(engine, round);
-      for (const way of ["as it is", "compacted", "opened again"]) {
+      for (const way of ["as written", "compacted", "reopened"]) {
         if (way === "compacted") await engine.compact();
-        if (way === "opened again") {
+        if (way === "reopened") {
           await engine.close();
           engine = await open(fileSystem);
         }
@@ -76,7 +76,7 @@ describe("large values of lsm", () => {
     await engine.close();
   });
 
-  it("make a folder the second version with the first of them; it opens as before", async () => {
+  it("upgrade an existing folder to format 2 when the first value file is written", async () => {
     const fileSystem = new MemoryFileSystem();
     const first = await open(fileSystem, { largeValueBytes: 1024 * 1024 });
     const expected = await fill(first);
@@ -99,7 +99,7 @@ describe("large values of lsm", () => {
     await engine.close();
   });
 
-  it("give their room back when they are replaced and deleted, by bytes written", async () => {
+  it("have their space reclaimed when they are overwritten or deleted", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await open(fileSystem);
     const random = seeded(3);
@@ -114,18 +114,18 @@ describe("large values of lsm", () => {
         sizes.reduce((sum, size) => sum + size, 0),
       );
     }
-    // Twice what is live, and the memtables whose old versions no compaction has met yet.
+    // Twice the live data, plus the memtables whose old versions have not been compacted yet.
     expect(highest).toBeLessThan(2 * KEYS * 1100 + 4 * 64 * 1024);
     expect(engine.stats().deadBytes).toBeGreaterThan(0);
     for (let i = 0; i < KEYS; i++) await engine.delete(bytes(key(i)));
     await engine.compact();
     await settle();
     expect(valueFiles(fileSystem)).toEqual([]);
-    expectOnlyListed(fileSystem, "when all is deleted");
+    expectOnlyListed(fileSystem, "after deleting all keys");
     await engine.close();
   });
 
-  it("stay as long as a cursor or a snapshot sees them", async () => {
+  it("are kept as long as a cursor or a snapshot can see them", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await open(fileSystem);
     const old = await fill(engine, 1);
@@ -143,13 +143,13 @@ describe("large values of lsm", () => {
     snapshot.close();
     await engine.compact();
     await settle();
-    expectOnlyListed(fileSystem, "when both are closed");
+    expectOnlyListed(fileSystem, "after closing both");
     for (const file of pinned) expect(fileSystem.existsSync(file), file).toBe(false);
     expect(await contents(engine)).toEqual(later);
     await engine.close();
   });
 
-  it("are read in order with few reads, and not at all for keys alone", async () => {
+  it("are scanned with few reads, and are not read by a keys-only scan", async () => {
     let reads = 0;
     class Counted extends MemoryFileSystem {
       override openSync(filePath: string, mode: OpenMode): File {
@@ -176,7 +176,7 @@ describe("large values of lsm", () => {
   });
 });
 
-describe("damage in a value file of lsm", () => {
+describe("corruption in an lsm value file", () => {
   async function damaged(change: (file: File, sizeBytes: number) => void) {
     const fileSystem = new MemoryFileSystem();
     const engine = await open(fileSystem);
@@ -196,8 +196,8 @@ describe("damage in a value file of lsm", () => {
     file.writeSync(byte, 0, 1, offset);
   }
 
-  it("is refused by get, scan and verify wherever it is, and the rest is there", async () => {
-    // The first record: its checksum, lengths, sequence, key, value.
+  it("in any field is reported by get, scan and verify; other values stay readable", async () => {
+    // Offsets within the first record: its checksum, lengths, sequence number, key and value.
     for (const at of [0, 5, 6, 8, 13, 21, 30, 500]) {
       const offset = LOG_HEADER_BYTES + at;
       const { engine, expected, file } = await damaged((opened) => flip(opened, offset));
@@ -222,7 +222,7 @@ describe("damage in a value file of lsm", () => {
     }
   });
 
-  it("is told when the file is cut or missing, before anything is changed", async () => {
+  it("is reported before any file is changed if the file is truncated or missing", async () => {
     const { fileSystem, engine, file } = await damaged((opened, sizeBytes) => {
       opened.truncateSync(sizeBytes - 8);
     });
@@ -241,7 +241,7 @@ describe("damage in a value file of lsm", () => {
     expect(fileSystem.listSync(STORE_DIR)).toEqual(before);
   });
 
-  it("is told by verify when the file is that of another store", async () => {
+  it("is reported by verify if the file comes from another store", async () => {
     const folders = await Promise.all(
       ["mine", "your"].map(async (name) => {
         const fileSystem = new MemoryFileSystem();
@@ -263,11 +263,11 @@ describe("damage in a value file of lsm", () => {
     expect(problems).toMatchObject([{ file: table }]);
   });
 
-  it("ends the compaction that would move the value, which stays where it is", async () => {
+  it("fails the compaction that would move the value, and the file is kept", async () => {
     const { fileSystem, engine, expected, file } = await damaged((opened) => {
       flip(opened, LOG_HEADER_BYTES + 100);
     });
-    // Most of the file becomes garbage, but not its first value.
+    // Turn most of the file into garbage, except its first value.
     for (let i = 2; i < KEYS; i++) await engine.delete(bytes(key(i)));
     await thrownBy(() => engine.compact());
     await settle();

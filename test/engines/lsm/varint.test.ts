@@ -1,5 +1,5 @@
-// Goal: every whole number up to 2^53 - 1 is read back, by each of the readers, and followed by
-// what follows it. Method: all powers of two and their neighbours, and random numbers.
+// Goal: every decoder reads back any integer up to 2^53 - 1, and stops at the start of the next
+// one. Method: all powers of two and their neighbours, and random numbers.
 
 import { describe, expect, it } from "vitest";
 import {
@@ -26,7 +26,7 @@ function numbers(): number[] {
 }
 
 describe("varint", () => {
-  it("reads back what was written, one after the other", () => {
+  it("reads back a sequence of numbers", () => {
     const list = numbers();
     const bytes = new Uint8Array(list.length * VARINT_BYTES_MAX);
     let at = 0;
@@ -41,7 +41,7 @@ describe("varint", () => {
     expect(reader.at).toBe(at);
   });
 
-  it("goes on from the third byte", () => {
+  it("resumes decoding at the third byte", () => {
     const bytes = new Uint8Array(VARINT_BYTES_MAX);
     for (const number of numbers().filter((each) => each >= 2 ** 14)) {
       writeVarint(bytes, 0, number);
@@ -50,7 +50,7 @@ describe("varint", () => {
     }
   });
 
-  it("takes one byte below 128, and eight for the largest", () => {
+  it("uses one byte below 128, and eight bytes for the largest safe integer", () => {
     expect(varintBytes(127)).toBe(1);
     expect(varintBytes(128)).toBe(2);
     expect(varintBytes(Number.MAX_SAFE_INTEGER)).toBe(VARINT_BYTES_MAX);

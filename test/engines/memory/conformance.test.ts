@@ -1,5 +1,6 @@
-// The conformance suite once more, on a budget and files so small that each case evicts and rolls.
-// Every day only the cases that can tell the difference; in the nightly run all.
+// Runs the conformance suite again, with a memory budget and files so small that every case evicts
+// values and rolls over to new files. A normal run has only the cases that these sizes can affect;
+// the nightly run has all of them.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -11,9 +12,9 @@ import { conformanceCases, runConformanceCase } from "../../../engines/conforman
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { engine } from "./tiny-memory.ts";
 
-const EVERYDAY = /^(cursors|snapshots|maintenance: [^f]|power: a loss at group)/;
+const EVERYDAY = /^(cursors|snapshots|maintenance: [^f]|power: a power loss at group)/;
 
-describe("memory on a tiny budget conforms", () => {
+describe("conformance of the memory engine with a tiny budget", () => {
   const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-tiny-memory-"));
   afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
   const specifier = fileURLToPath(new URL("./tiny-memory.ts", import.meta.url));

@@ -1,5 +1,5 @@
-// Goal: a thread that reads the hot values of another one sees the newest value of a key or none,
-// while pages are evicted and used again.
+// Goal: a thread that reads another thread's hot values gets either the newest value of a key or
+// nothing, even while pages are evicted and reused.
 
 import { expect, test } from "vitest";
 import { HotReader } from "../../../engines/memory/hot-reader.ts";
@@ -23,7 +23,7 @@ const filled = (number: number, length: number) => new Uint8Array(length).fill(n
 test.each([
   ["evicted", BUDGET_BYTES, 3000],
   ["split", 2 ** 22, 20_000],
-])("values of tables and pages that are %s", (_, budgetBytes, keys) => {
+])("a reader sees the writer's values while pages and tables are %s", (_, budgetBytes, keys) => {
   const { hot, reader, put } = followedValues(budgetBytes);
   const random = new Random(1);
   let found = 0;
@@ -43,7 +43,7 @@ test.each([
   expect(found).toBeGreaterThan(1000);
 });
 
-test("a place that gets another record during a read is not believed", () => {
+test("a read is discarded if the record's memory is reused during the read", () => {
   const { reader, put } = followedValues(BUDGET_BYTES);
   const key = keyOf(0);
   put(key, filled(7, 48));
@@ -56,7 +56,7 @@ test("a place that gets another record during a read is not believed", () => {
     },
   });
   expect(reader.read(watched)).toEqual(filled(7, 48));
-  // The last one compares the keys; then the value is copied.
+  // The final access to the key's last byte is the key comparison, just before the value is copied.
   let left = lastBytes;
   onLastByte = () => {
     if (--left === 0) for (let i = 1; i < 3000; i++) put(keyOf(i), filled(9, 48));
@@ -64,7 +64,7 @@ test("a place that gets another record during a read is not believed", () => {
   expect(reader.read(watched)).toBeUndefined();
 });
 
-test("a value that is held back is not seen", () => {
+test("a value is invisible to readers while it is locked for a write", () => {
   const { hot, reader, put } = followedValues(BUDGET_BYTES);
   const key = keyOf(0);
   put(key, filled(1, 48));

@@ -1,6 +1,6 @@
-// Goal: what is in memory is what the policy says, within the budget, and scans do not change it.
-// Method: random calls against a model of the policy that is written for reading, and a trace with
-// a scan in it against LRU.
+// Goal: the hot values are exactly those that the eviction policy selects, they stay within the
+// budget, and a scan does not displace them. Method: random calls compared with a simple model of
+// the policy (policy-model.ts), and a trace that contains a scan, compared with LRU.
 
 import { describe, expect, it } from "vitest";
 import { HotValues } from "../../../engines/memory/hot-values.ts";
@@ -15,7 +15,7 @@ function read(hot: HotValues, key: Uint8Array): Uint8Array | undefined {
   return place === 0 ? undefined : hot.read(place);
 }
 
-/** The value without counting a use. */
+/** Reads a value without counting the read as an access. */
 function peek(hot: HotValues, key: Uint8Array): Uint8Array | undefined {
   const place = hot.find(key, 0, key.length);
   if (place === 0) return undefined;
@@ -24,12 +24,13 @@ function peek(hot: HotValues, key: Uint8Array): Uint8Array | undefined {
 }
 
 describe("hot values", () => {
-  it.each(isNightly ? [1, 2, 3, 4] : [3, 4])("hold what the model holds, seed %i", (seed) => {
+  it.each(isNightly ? [1, 2, 3, 4] : [3, 4])("match the model's contents, seed %i", (seed) => {
     const random = seeded(seed);
     const hot = new HotValues(BUDGET_BYTES);
     const model = new PolicyModel(BUDGET_BYTES);
     const keys = Array.from({ length: 1500 }, (_, i) => `key${i}`.padEnd(4 + (i % 13), "-"));
-    // Sizes with few overwrites that leave debris, with many, and with some large ones.
+    // The seed selects the value sizes: overwrites that rarely leave dead records, overwrites that
+    // often do, or a mix with some large values.
     const sizeOf = () => [60, 60 + random(8), random(200), random(20) === 0 ? 3000 : 90][seed - 1]!;
     const pick = () => keys[random(4) === 0 ? random(keys.length) : random(120)]!;
     for (let step = 0; step < 6000; step++) {
@@ -66,17 +67,17 @@ describe("hot values", () => {
     expect(hot.evictions).toBeGreaterThan(300);
   });
 
-  it("give memory back when values go", () => {
+  it("release memory when values are removed", () => {
     const hot = new HotValues(4 * 1024 * 1024);
     const key = (i: number) => Buffer.from(`key${i}`);
     for (let i = 0; i < 20_000; i++) hot.put(key(i), 0, key(i).length, new Uint8Array(100));
     for (let i = 0; i < 20_000; i++) hot.remove(key(i), 0, key(i).length);
     expect(hot.count).toBe(0);
-    // The page that was being filled, and those that are kept for the next values.
+    // Only the page that was being filled and the spare pages remain.
     expect(hot.valueBytes).toBeLessThanOrEqual(5 * hot.records.pages.pageBytes);
   });
 
-  it("take no more memory when values change their size again and again", () => {
+  it("use bounded memory when values repeatedly change size", () => {
     const hot = new HotValues(16 * 1024 * 1024);
     const random = seeded(9);
     const keys = Array.from({ length: 2000 }, (_, i) => Buffer.from(`key${i}`));
@@ -95,7 +96,7 @@ describe("hot values", () => {
   });
 });
 
-/** Least recently used, by values, under the same bytes. */
+/** A reference LRU cache with the same byte budget. */
 class Lru {
   readonly #values = new Map<number, number>();
   readonly #budgetBytes: number;
@@ -118,7 +119,7 @@ class Lru {
   }
 }
 
-/** Zipf with exponent 1 over 0 to count - 1, by inversion of its sums. */
+/** Creates a Zipf sampler with exponent 1 over 0 to count - 1, by inverting the cumulative sums. */
 function zipf(count: number, random: (below: number) => number): () => number {
   const sums = new Float64Array(count);
   let sum = 0;
@@ -139,8 +140,8 @@ function zipf(count: number, random: (below: number) => number): () => number {
   };
 }
 
-describe("a scan by gets", () => {
-  it("leaves the hit rate where it was, and LRU's falls", () => {
+describe("a scan made of individual gets", () => {
+  it("barely lowers the hit rate, unlike with LRU", () => {
     const budgetBytes = 512 * 1024;
     const value = new Uint8Array(100);
     const hot = new HotValues(budgetBytes);

@@ -1,5 +1,5 @@
-// The policy of hot-values.ts once more, by the book and without regard for speed: objects, arrays
-// and searches. What is in memory must be the same after every call.
+// A straightforward reference implementation of the eviction policy in hot-values.ts, using
+// objects, arrays and linear searches. Both must hold the same values after every call.
 
 import { HotPages } from "../../../engines/memory/hot-records.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
@@ -8,7 +8,7 @@ interface ModelRecord {
   readonly key: string;
   readonly hash: number;
   readonly keyBytes: number;
-  /** Bytes to the next record, slack included. */
+  /** Bytes up to the next record, including padding. */
   readonly extent: number;
   value: Uint8Array;
   frequency: number;
@@ -34,7 +34,7 @@ export class PolicyModel {
   readonly #limit: number;
   readonly #queues: Record<Name, ModelPage[]> = { small: [], main: [] };
   readonly #open: Record<Name, ModelPage | undefined> = { small: undefined, main: undefined };
-  /** Numbers of pages: of equals, the one with the lowest is cleaned first. */
+  /** The next page number. If pages tie for cleaning, the lowest number is cleaned first. */
   #numbers = 1;
   readonly #free: number[] = [];
   readonly #spare: number[] = [];
@@ -48,7 +48,7 @@ export class PolicyModel {
     this.#limit = budgetBytes - this.#pageBytes;
   }
 
-  /** Every value in memory, by key. */
+  /** Returns every value in memory, by key. */
   contents(): Map<string, Uint8Array> {
     const found = new Map<string, Uint8Array>();
     for (const page of this.#pages()) {
@@ -233,7 +233,8 @@ export class PolicyModel {
         stayed = true;
       }
     }
-    if (this.contents().size > this.#ghostCells) throw new Error("the model keeps 1024 ghosts");
+    if (this.contents().size > this.#ghostCells)
+      throw new Error("the model supports at most 1024 values (the size of its ghost table)");
     if (stayed) this.#queues.main.push(page);
     else this.#release(page);
   }

@@ -1,5 +1,5 @@
-// Goal: snapshot files replace what was before them in small steps, and nobody notices: not readers
-// of now or of the past, not writers, not writes that are undone meanwhile.
+// Goal: a snapshot file replaces the earlier files in small steps, without affecting reads, reads
+// from snapshots, writes, or writes that are rolled back in the meantime.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,8 +26,8 @@ function filesOf(dir: string): string[] {
   return fs.readdirSync(dir).filter((name) => /\.(log|snap)$/.test(name));
 }
 
-describe("a snapshot file", () => {
-  it("leaves open snapshots and half-read scans what they were", async () => {
+describe("writing a snapshot file", () => {
+  it("does not affect open snapshots or partly read scans", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
@@ -58,7 +58,7 @@ describe("a snapshot file", () => {
     });
   });
 
-  it("waits for the one before, however many are asked for at once", async () => {
+  it("runs one at a time when several compactions are requested at once", async () => {
     await inTempDir(async (dir) => {
       const phases: string[] = [];
       const onEvent = ({ phase, id }: EngineEvent) => void phases.push(`${phase} ${id}`);
@@ -75,7 +75,7 @@ describe("a snapshot file", () => {
     });
   });
 
-  it("is due at twice the live records, however often the store was opened since", async () => {
+  it("starts at twice the live data, even if the store was reopened in between", async () => {
     await inTempDir(async (dir) => {
       let begun = 0;
       const onEvent = ({ phase }: EngineEvent) => void (begun += phase === "begin" ? 1 : 0);
@@ -94,7 +94,7 @@ describe("a snapshot file", () => {
     });
   });
 
-  it("is told of, begin and end, and gives dead space back", async () => {
+  it("emits begin and end events, and reclaims dead space", async () => {
     await inTempDir(async (dir) => {
       const events: EngineEvent[] = [];
       const onEvent = (event: EngineEvent) => void events.push(event);
@@ -118,7 +118,7 @@ describe("a snapshot file", () => {
     });
   });
 
-  it("takes small steps, with other work between them", async () => {
+  it("proceeds in small steps, with other work between them", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const settings = { memoryBytes: 2 ** 20, snapshotLogBytes: 2 ** 40 };
@@ -137,7 +137,7 @@ describe("a snapshot file", () => {
       };
       await engine.compact();
       fileSystem.onBackgroundRead = () => {};
-      expect(read, "most of it was not in memory").toBeGreaterThan(3_000_000);
+      expect(read, "most values must be read from disk").toBeGreaterThan(3_000_000);
       expect(readMax).toBeLessThanOrEqual(72 * 1024);
       expect(pauses).toBeGreaterThan(40);
       const check = async (engine: Engine) => {
@@ -156,7 +156,7 @@ describe("a snapshot file", () => {
   });
 });
 
-/** The longest turns of the event loop while a million keys go to a snapshot file. */
+/** Measures the longest event-loop ticks while a million keys are written to a snapshot file. */
 async function longestTurns(dir: string): Promise<string> {
   const settings = { snapshotLogBytes: 2 ** 40 };
   const engine = await memoryModule.open(completeOptions({ dir, settings }));
@@ -185,20 +185,20 @@ async function longestTurns(dir: string): Promise<string> {
   turns.sort((left, right) => right - left);
   const p999 = turns[Math.floor(turns.length / 1000)]!;
   const longest = turns.slice(0, 5).map((ms) => ms.toFixed(2));
-  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${turns.length} turns`;
+  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${turns.length} ticks`;
 }
 
 if (process.env.RINGBENCH_NIGHTLY === "1") {
-  describe("a snapshot file of a million keys", () => {
-    it("does not stop the world: for people to read, on a quiet machine", async () => {
+  describe("writing a snapshot file of a million keys", () => {
+    it("prints its longest pauses, for manual review on an idle machine", async () => {
       await inTempDir(async (dir) => {
-        process.stdout.write(`longest turns during a snapshot: ${await longestTurns(dir)}\n`);
+        process.stdout.write(`longest ticks during a snapshot: ${await longestTurns(dir)}\n`);
       });
     });
   });
 }
 
-/** Syncs of logs off the thread wait for a gate; `renames` counts the manifests. */
+/** Asynchronous syncs of log files wait for `gate`. `renames` counts manifest updates. */
 class GatedFileSystem extends FaultyFileSystem {
   gate: Promise<void> = Promise.resolve();
   renames = 0;
@@ -219,9 +219,10 @@ class GatedFileSystem extends FaultyFileSystem {
 }
 
 /**
- * A compaction with a write, to key `i`, that is visible from pause `from` of its phase on, and
- * whose own write(2) fails at pause `until`, unless something wrote it before. Phase 1 copies
- * records, phase 2 moves words: the first rename lists the new log, the second the snapshot file.
+ * Runs a compaction concurrently with a write to key `i`. The write becomes visible at pause `from`
+ * of the given phase, and its write(2) fails at pause `until`, unless it was written earlier. Phase
+ * 1 copies records, and begins with the rename of the manifest that lists the new log. Phase 2
+ * updates the index entries, and begins with the rename that lists the snapshot file.
  */
 async function compactAround(phase: 1 | 2, i: number, from: number, until: number): Promise<void> {
   await inTempDir(async (dir) => {
@@ -239,7 +240,8 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
       pauses++;
       if (pauses === from) {
         fileSystem.gate = gate.promise;
-        // While the sync of this write waits, the next one is visible, and not written yet.
+        // While the sync of this write is blocked, the next write is visible but not yet in the
+        // file.
         void engine.put(bytes("first"), bytes("synced"));
         code = Promise.resolve()
           .then(() => {})
@@ -261,7 +263,7 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
     );
     expect(["done", "ENGINE_NO_SPACE"]).toContain(await compacted);
     gate.resolve();
-    expect(pauses, "both pauses came").toBeGreaterThanOrEqual(until);
+    expect(pauses, "both pauses must be reached").toBeGreaterThanOrEqual(until);
     const wanted = (await code) === "done" ? "newest" : newValue(i);
     expect(text(await engine.get(bytes(key(i))))).toBe(wanted);
     await engine.close();
@@ -272,10 +274,8 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
   });
 }
 
-describe("a write that is undone during a snapshot", () => {
-  it("while records are copied, leaves its key with its old value", () =>
-    compactAround(1, 10_000, 10, 55));
+describe("a write that is rolled back while a snapshot file is written", () => {
+  it("leaves the old value, if records are being copied", () => compactAround(1, 10_000, 10, 55));
 
-  it("while words are moved, leaves its key with its old value", () =>
-    compactAround(2, 19_999, 1, 1));
+  it("leaves the old value, if the index is being updated", () => compactAround(2, 19_999, 1, 1));
 });

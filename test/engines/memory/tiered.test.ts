@@ -1,5 +1,6 @@
-// Goal: values that do not fit into memory are read from their files, verified, and nothing that
-// is read depends on where a value is. Method: stores many times larger than their budget.
+// Goal: values that do not fit in memory are read from their files and verified, and the result of
+// a read never depends on where the value is. Method: stores many times larger than their memory
+// budget.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,8 +27,8 @@ const logsOf = (dir: string) => fs.readdirSync(dir).filter((name) => name.endsWi
 const misses = (engine: Engine) => engine.stats().cacheMisses!;
 const hits = (engine: Engine) => engine.stats().cacheHits!;
 
-describe("a store larger than its budget", () => {
-  it("reads every value, keeps within the budget, and says how it went", async () => {
+describe("a store larger than its memory budget", () => {
+  it("reads every value, stays within the budget, and counts hits and misses", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
@@ -40,7 +41,9 @@ describe("a store larger than its budget", () => {
       expect(misses(engine)).toBeGreaterThan(COUNT / 2);
       expect(engine.stats().bytesRead!.get).toBeGreaterThan(misses(engine) * 200);
       expect(await engine.get(bytes("absent"))).toBeUndefined();
-      expect(misses(engine) + hits(engine), "an absent key is neither").toBe(COUNT);
+      expect(misses(engine) + hits(engine), "an absent key is neither a hit nor a miss").toBe(
+        COUNT,
+      );
       withinBudget();
       await engine.close();
       const again = await open(tinyModule, dir);
@@ -50,7 +53,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("keeps a value that is read often in memory, and a scan leaves no trace", async () => {
+  it("keeps frequently read values in memory, even across a scan", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
@@ -63,7 +66,7 @@ describe("a store larger than its budget", () => {
       const { values } = engine.stats().memoryBytes!;
       expect((await contents(engine)).size).toBe(COUNT);
       expect(engine.stats().bytesRead!.scan).toBeGreaterThan(100_000);
-      expect(misses(engine), "a scan is no miss").toBe(before);
+      expect(misses(engine), "a scan must not count as a miss").toBe(before);
       expect(engine.stats().memoryBytes!.values).toBe(values);
       for (const i of hot) await engine.get(bytes(key(i)));
       expect(misses(engine) - before).toBeLessThan(hot.length / 10);
@@ -71,7 +74,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("answers gets from where it would have without the scans between them", async () => {
+  it("has the same hits and misses with and without interleaved scans", async () => {
     const outcome = (withScans: boolean) =>
       inTempDir(async (dir) => {
         const engine = await open(tinyModule, dir);
@@ -88,7 +91,7 @@ describe("a store larger than its budget", () => {
     expect(await outcome(true)).toEqual(await outcome(false));
   });
 
-  it("finds damage of a value that is not in memory, and names file and offset", async () => {
+  it("reports the file and offset of a corrupted value that is not in memory", async () => {
     await inTempDir(async (dir) => {
       const settings = { ...TINY_SETTINGS, fileSizeBytes: 2 ** 20, snapshotLogBytes: 2 ** 20 };
       const engine = await open(memoryModule, dir, { settings });
@@ -114,7 +117,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("reads the old value after a write that failed, whatever was in memory", async () => {
+  it("returns the old value after a failed write", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(tinyModule, dir, { fileSystem });
@@ -135,7 +138,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("keeps keys of one hash apart", async () => {
+  it("distinguishes keys with the same hash", async () => {
     const first = new Map<number, string>();
     let pair: [string, string] | undefined;
     for (let i = 0; pair === undefined; i++) {
@@ -157,7 +160,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("times a sample of gets, from memory and from files apart", async () => {
+  it("samples the latency of gets, separately for hits and misses", async () => {
     await inTempDir(async (dir) => {
       let now = 0;
       const fileSystem = new FaultyFileSystem();
@@ -175,7 +178,7 @@ describe("a store larger than its budget", () => {
     });
   });
 
-  it("refuses settings out of range", async () => {
+  it("rejects out-of-range and unknown settings", async () => {
     await inTempDir(async (dir) => {
       for (const settings of [{ memoryBytes: 1000 }, { fileSizeBytes: 1 }, { unheardOf: 1 }]) {
         await expect(open(memoryModule, dir, { settings })).rejects.toMatchObject({
@@ -186,13 +189,13 @@ describe("a store larger than its budget", () => {
   });
 });
 
-describe("random calls on a tiny budget", () => {
+describe("random operations with a tiny budget", () => {
   it.each<[number, Durability, "one" | "tick"]>([
     [1, "memory", "one"],
     [2, "os", "one"],
     [3, "os", "tick"],
     [4, "group", "tick"],
-  ])("seed %i at %s, writes by %s: are those of a Map", async (seed, durability, writeGrouping) => {
+  ])("match a Map: seed %i, %s, grouping %s", async (seed, durability, writeGrouping) => {
     await inTempDir(async (dir) => {
       const random = seeded(seed);
       const options = { durability, writeGrouping };
@@ -223,7 +226,7 @@ describe("random calls on a tiny budget", () => {
         } else if (action < 38) {
           expect(text(await engine.get(bytes(name))), what).toBe(model.get(name));
           const old = text(await engine.get(bytes(name), snapshot));
-          expect(old, `${what}, in the past`).toBe(snapshotState.get(name));
+          expect(old, `${what}, from the snapshot`).toBe(snapshotState.get(name));
         } else if (action === 38 && random(10) === 0) {
           background = engine.compact();
           if (random(2) === 0) await background;

@@ -1,5 +1,5 @@
-// The memory engine with the smallest budget and files that it takes, so that a small test meets
-// eviction, several files of each kind, and snapshots that follow one another.
+// The memory engine with the smallest budget and file sizes that it accepts, so that a small test
+// causes evictions, several files of each kind, and successive snapshot files.
 
 import type { EngineModule } from "../../../engines/engine.ts";
 import { memoryModule } from "../../../engines/memory/memory.ts";

@@ -1,4 +1,4 @@
-// The order and the number of commits, on a store that commits when it is told to.
+// Tests the order and number of commits, using a fake store whose commits the test completes.
 
 import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -10,7 +10,7 @@ import {
   SingleCommits,
 } from "../../../engines/native/leveldb.ts";
 
-/** Notes each commit as its keys, and leaves it under way until `finish`. */
+/** Records the keys of each commit, and leaves the commit pending until `finish` is called. */
 class SlowStore {
   readonly commits: string[][] = [];
   readonly syncs: boolean[] = [];
@@ -60,12 +60,12 @@ const key = (n: number) => Uint8Array.of(n);
 const VALUE = Uint8Array.of(9);
 const same = (error: unknown) => error as Error;
 
-/** Lets promises that can go on go on. */
+/** Runs pending microtasks. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await undefined;
 }
 
-test("single commits: one each, one at a time, in the order of the calls", async () => {
+test("single commits: each call is one commit, run one at a time in call order", async () => {
   const store = new SlowStore();
   const queue: CommitQueue = new SingleCommits(store as unknown as ClassicLevelStore, true, same);
   const done = [
@@ -85,7 +85,7 @@ test("single commits: one each, one at a time, in the order of the calls", async
   expect(store.syncs).toEqual([true, true, true, true]);
 });
 
-test("single commits: a failure is told to its writer, and the next goes on", async () => {
+test("single commits: a failure rejects only its own write, and the next one runs", async () => {
   const store = new SlowStore();
   const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, same);
   const first = queue.put(key(1), VALUE);
@@ -100,7 +100,7 @@ test("single commits: a failure is told to its writer, and the next goes on", as
   expect(store.commits).toEqual([["1"], ["2"]]);
 });
 
-test("grouped commits: a turn is one, and what comes meanwhile is the next", async () => {
+test("grouped commits: writes of one tick share a commit; later ones share the next", async () => {
   const store = new SlowStore();
   const queue = new GroupedCommits(store as unknown as ClassicLevelStore, true, same);
   const first = queue.put(key(1), VALUE);
@@ -123,7 +123,7 @@ test("grouped commits: a turn is one, and what comes meanwhile is the next", asy
   await Promise.all([second, batch]);
 });
 
-test("grouped commits: writers that one commit woke meet again in the next", async () => {
+test("grouped commits: writers resumed by one commit share the next commit", async () => {
   const store = new SlowStore();
   const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
   const client = async (n: number) => {
@@ -138,7 +138,7 @@ test("grouped commits: writers that one commit woke meet again in the next", asy
   expect(store.commits).toEqual(Array.from({ length: 3 }, () => ["1", "2", "3", "4"]));
 });
 
-test("grouped commits: settled waits for what is gathered and what is under way", async () => {
+test("grouped commits: settled() waits for both queued and running commits", async () => {
   const store = new SlowStore();
   const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
   queue.put(key(1), VALUE).catch(() => {});

@@ -1,4 +1,5 @@
-// What the manifest says of damaged bytes, shown: RocksDB tells, with the file and the offset.
+// Confirms what the engine's `supports` declares about corruption: RocksDB detects it, and reports
+// the file and the offset.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -22,7 +23,7 @@ async function openOrUndefined(dir: string): Promise<Engine | undefined> {
   }
 }
 
-test("rocksdb tells of a flipped bit in a table, if its package is here", async () => {
+test("rocksdb, if installed, reports a flipped bit in a table", async () => {
   const dir = path.join(root, "d");
   const engine = await openOrUndefined(dir);
   if (engine === undefined) return;

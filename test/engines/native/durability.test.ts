@@ -1,6 +1,7 @@
-// Goal: every engine gives the level that its rows claim. Method: the calls that sync are counted
-// from outside, by strace, while one client fills a store: one for each put at `group` and `sync`
-// (a group of one client is one put), none at `os`, but for the few of opening and closing.
+// Goal: every engine provides the durability level that its result rows state. Method: strace
+// counts the sync calls while one client fills a store. There must be one per put at `group` and
+// `sync` (with one client, each group is one put), and at `os` only the few for opening and
+// closing.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -13,20 +14,20 @@ import { inTempDir } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const PUTS = 200;
-/** Opening, closing, and new files may sync so often. */
+/** The number of syncs allowed for opening, closing and creating files. */
 const OTHER_SYNCS_MAX = 60;
 const FILL = fileURLToPath(new URL("./fill-stores.ts", import.meta.url));
 const ENGINES = ["hashlog", "lsm", "memory", "leveldb", "rocksdb", "lmdb", "sqlite"];
 
-/** Fills each engine that is installed; its calls that sync a file or a folder of its own. */
+/** Fills a store of each installed engine, and counts the syncs of its files and folders. */
 async function countSyncs(dir: string, durability: string): Promise<Map<string, number>> {
   const versions = await Promise.all(
     ENGINES.map(async (name) => (await loadEngine(name)).version()),
   );
   const names = ENGINES.filter((_, i) => !versions[i]!.endsWith("not installed"));
   const dataOf = (name: string) => path.join(dir, name);
-  // This command runs the engine in its own process. `engines` stops and continues others, at which
-  // strace fails at times.
+  // `ycsb load` runs the engine in the command's own process. The `engines` command suspends and
+  // resumes child processes, which sometimes makes strace fail.
   const loads = names.map((name) => [
     ...["ycsb", "load", "--engine", name, "--preset", "workloada", "-p", `recordcount=${PUTS}`],
     ...["--durability", durability, "--json", "--dir", dataOf(name)],
@@ -43,9 +44,10 @@ async function countSyncs(dir: string, durability: string): Promise<Map<string, 
     expect(rows[0]!.durability).toBe(durability);
   }
   const text = fs.readFileSync(trace, "utf8");
-  // Nobody says of what; lmdb, which might, has its file written, not mapped for writing.
+  // An msync could not be attributed to a file, so there must be none. Only lmdb might use it, but
+  // it is configured to write its file without a writable mapping.
   expect(text).not.toContain("msync(");
-  // lmdb writes its meta page through a descriptor that syncs by itself (O_DSYNC).
+  // lmdb's meta page is not counted: it is written through a descriptor opened with O_DSYNC.
   const files = [...text.matchAll(/\b(?:fsync|fdatasync)\(\d+<([^>]+)>/g)].map(([, file]) => file!);
   return new Map(
     names.map((name) => [name, files.filter((file) => file.startsWith(dataOf(name))).length]),
@@ -53,13 +55,13 @@ async function countSyncs(dir: string, durability: string): Promise<Map<string, 
 }
 
 describe.skipIf(!hasProgram(process.env, ["strace"]))("syncs, counted by strace", () => {
-  // The day's run has the level that most figures are measured at.
+  // A normal run tests only the level at which most benchmarks are measured.
   it.each(isNightly ? ["os", "group", "sync"] : ["group"])(
-    "are one for each put at group and sync: %s",
+    "occur once per put at group and sync, and rarely at os: %s",
     async (level) => {
       await inTempDir(async (dir) => {
         const counts = await countSyncs(dir, level);
-        expect([...counts.keys()], "those that need no package").toEqual(
+        expect([...counts.keys()], "engines that need no optional package").toEqual(
           expect.arrayContaining(["hashlog", "lsm", "memory", "sqlite"]),
         );
         for (const [engine, count] of counts) {

@@ -1,5 +1,6 @@
-// Runs several command lines one after the other, and prints what each printed as a JSON list. The
-// arguments are command lines as JSON. One process under strace is much cheaper than several.
+// Runs several ringbench commands in sequence, and prints their outputs as a JSON array. Each
+// argument is one command line, as a JSON array. One process under strace is much cheaper than
+// several.
 
 import { cli } from "../../bench/cli/run-cli.ts";
 

@@ -1,5 +1,5 @@
-// What adapters do at `os` so that a flush lasts, seen from outside; that it does last is for
-// test/engines/power-loss/.
+// Tests the visible behaviour of the native adapters at durability `os` after a flush. The tests in
+// test/engines/power-loss/ check that the flushed data actually survives.
 
 import { execFileSync } from "node:child_process";
 import path from "node:path";
@@ -14,7 +14,7 @@ const MAIN = path.join(import.meta.dirname, "../../../bench/cli/main.ts");
 
 afterEach(() => vi.restoreAllMocks());
 
-/** The package may have been left out. */
+/** The engine's package is optional, and may not be installed. */
 async function isInstalled(name: string): Promise<boolean> {
   return !(await loadEngine(name)).version().endsWith("not installed");
 }
@@ -35,7 +35,7 @@ async function levelsOf(dir: string, scratch: boolean): Promise<(string | undefi
   return levels;
 }
 
-test("lmdb works at the level of its manifest from the first flush on, and says so", async () => {
+test("lmdb switches to its `osOnceFlushed` level at the first flush, and reports it", async () => {
   if (!(await isInstalled("lmdb"))) return;
   const { osOnceFlushed } = (await loadEngine("lmdb")).supports;
   expect(osOnceFlushed).toBe("group");
@@ -45,7 +45,7 @@ test("lmdb works at the level of its manifest from the first flush on, and says 
   });
 });
 
-test.each(["lmdb", "sqlite"])("%s: what was open goes on over the first flush", async (name) => {
+test.each(["lmdb", "sqlite"])("%s: open readers survive the first flush", async (name) => {
   if (!(await isInstalled(name))) return;
   await inTempDir(async (dir) => {
     const engine = await openEngine(name, { dir });
@@ -69,7 +69,7 @@ test.each(["lmdb", "sqlite"])("%s: what was open goes on over the first flush", 
   });
 });
 
-test("a benchmark that loads, flushes and opens again measures lmdb at os itself", async () => {
+test("a benchmark that loads, flushes and reopens still measures lmdb at os", async () => {
   if (!(await isInstalled("lmdb"))) return;
   const what = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
   const args = [MAIN, "engines", ...what, "--durability", "os", "--json"];
@@ -80,7 +80,7 @@ test("a benchmark that loads, flushes and opens again measures lmdb at os itself
   ]);
 });
 
-test("sqlite asks for syncs that reach the disk on macOS too", async () => {
+test("sqlite enables fullfsync, so that syncs reach the disk on macOS too", async () => {
   const exec = vi.spyOn(DatabaseSync.prototype, "exec");
   await inTempDir(async (dir) => {
     await (await openEngine("sqlite", { dir, durability: "sync" })).close();

@@ -5,7 +5,7 @@ import { RingbenchLevel } from "../../../engines/level/level.ts";
 import { loadEngine, openEngine } from "../../../engines/public.ts";
 import { bytes, inTempDir, text } from "../support/stores.ts";
 
-test("a thousand snapshots and cursors may be open; one too many has a code", async () => {
+test("lmdb allows 1000 open snapshots and cursors; too many give ENGINE_LIMIT", async () => {
   await inTempDir(async (dir) => {
     const engine = await openEngine("lmdb", { dir });
     const open: (Cursor | Snapshot)[] = [];
@@ -15,7 +15,7 @@ test("a thousand snapshots and cursors may be open; one too many has a code", as
     }
     expect(text(await engine.get(bytes("key7"), open[14] as Snapshot))).toBe("7");
     expect(await engine.get(bytes("key8"), open[14] as Snapshot)).toBeUndefined();
-    // Snapshots of the same state share a reader, so each gets a state of its own.
+    // Snapshots of the same state share a reader, so change the state before each one.
     const openTooMany = async () => {
       for (let i = 0; i < 10_000; i++) {
         await engine.put(bytes("key"), bytes(`${i}`));

@@ -19,27 +19,27 @@ test.each([
   [thrown("MDB_CORRUPTED: Located page was wrong type", {}), "ENGINE_CORRUPTION"],
   [thrown("write", { code: "ENOSPC" }), "ENGINE_NO_SPACE"],
   [thrown("something else", {}), "ENGINE_IO"],
-])("%s is told as its code", (cause, code) => {
+])("maps %s to the matching error code", (cause, code) => {
   const error = convertNativeError(cause, "get", "/d/data");
   expect(error.code).toBe(code);
   expect(error.cause).toBe(cause);
   expect(error.file).toBe("/d/data");
 });
 
-test("a file and an offset that the store names are handed on", () => {
+test("keeps the file and offset from the native error message", () => {
   const message = "Corruption: block checksum mismatch in /d/data/000008.sst offset 291423 size 9";
   const error = convertNativeError(thrown(message, { code: "LEVEL_CORRUPTION" }), "get", "/d/data");
   expect(error.file).toBe("/d/data/000008.sst");
   expect(error.offset).toBe(291_423);
 });
 
-test("damage always has an offset, and an EngineError stays what it is", () => {
+test("corruption always has an offset, and an EngineError is returned unchanged", () => {
   expect(convertNativeError(thrown("malformed", { errcode: 11 }), "get", "/d").offset).toBe(0);
   const own = new EngineError("ENGINE_CLOSED", "closed");
   expect(convertNativeError(own, "get", "/d")).toBe(own);
 });
 
-test("what abstract-level wraps is unwrapped", () => {
+test("unwraps an error that abstract-level has wrapped", () => {
   const inner = thrown("IO error: lock", { code: "LEVEL_LOCKED" });
   const outer = new Error("Database failed to open", { cause: inner });
   Object.assign(outer, { code: "LEVEL_DATABASE_NOT_OPEN" });

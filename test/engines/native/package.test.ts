@@ -20,22 +20,22 @@ async function refusal(packageName: string, load: () => Promise<unknown>): Promi
   throw new Error("nothing was thrown");
 }
 
-test("an absent package is told in one line that says how to install it", async () => {
+test("a missing package gives a one-line error with the install command", async () => {
   const missing = Object.assign(new Error("Cannot find package 'no-such-store'\nimported from x"), {
     code: "ERR_MODULE_NOT_FOUND",
   });
   const error = await refusal("no-such-store", () => Promise.reject(missing));
   expect(error.code).toBe("ENGINE_UNAVAILABLE");
   expect(error.message).toBe(
-    "engine some needs the package no-such-store: npm install no-such-store",
+    "engine some requires the package no-such-store: npm install no-such-store",
   );
 });
 
-test("a package that does not load here says why, in one line", async () => {
+test("a package that fails to load gives a one-line error with the reason", async () => {
   const broken = new Error("No native build was found\nloaded from: y");
   const error = await refusal("vitest", () => Promise.reject(broken));
   expect(error.code).toBe("ENGINE_UNAVAILABLE");
-  expect(error.message).toContain("does not load: No native build was found");
+  expect(error.message).toContain("cannot load the package vitest: No native build was found");
   expect(error.message).not.toContain("\n");
 });
 
@@ -45,19 +45,19 @@ test("versions come from the package's own package.json", () => {
   expect(readInstalledVersion("no-such-store")).toBe("not installed");
 });
 
-test("a processor that lacks instructions of the binary costs one line, not the process", () => {
+test("missing CPU instructions give a one-line error instead of a crash", () => {
   const check = (cpuInfo: string) => () =>
     checkCpuInstructions("some", "some-store", ["avx2", "bmi2"], cpuInfo);
   expect(check("processor\t: 0\nflags\t\t: fpu sse2 avx bmi2\n")).toThrow(
     expect.objectContaining({
       code: "ENGINE_UNAVAILABLE",
       message:
-        "engine some: the package some-store is compiled for processors with AVX2, " +
-        "which this one lacks; use another engine or machine",
+        "engine some: the package some-store requires AVX2, which this processor does not " +
+        "support; use another engine or machine",
     }),
   );
   expect(check("flags\t\t: fpu avx avx2 bmi1 bmi2\n")).not.toThrow();
-  // ARM has other lines, and macOS no such file.
+  // On ARM, /proc/cpuinfo has no `flags` line, and on macOS the file does not exist.
   expect(check("Features\t: fp asimd crc32\n")).not.toThrow();
   expect(check("")).not.toThrow();
 });
@@ -74,13 +74,13 @@ test("a package without a binary for this platform is not recommended for instal
     }),
   );
   expect(check("no-such-store", "linux-x64")).not.toThrow();
-  // The user has compiled it.
+  // An installed package is accepted, because the user may have compiled it.
   expect(check("vitest", "linux-arm64")).not.toThrow();
 });
 
 const PREBUILDS = `${ROCKSDB_PACKAGE}/prebuilds`;
 test.skipIf(!fs.existsSync(PREBUILDS))(
-  "the platforms are those of the package (needs rocksdb)",
+  "ROCKSDB_PLATFORMS matches the package's prebuilt binaries (needs rocksdb)",
   () => {
     expect(fs.readdirSync(PREBUILDS).sort()).toEqual(ROCKSDB_PLATFORMS);
   },

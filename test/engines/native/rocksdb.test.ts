@@ -1,7 +1,9 @@
 import { expect, test } from "vitest";
 import { readMany } from "../../../engines/native/rocksdb.ts";
 
-/** Answers as the package does: null for what comes once `highWaterMarkBytes` are full. */
+/**
+ * Creates a fake store that, like the package, returns null for keys beyond `highWaterMarkBytes`.
+ */
 function storeOf(records: ReadonlyMap<string, Uint8Array>, highWaterMarkBytes: number) {
   const reads: number[] = [];
   const _getManySync = (keys: readonly Uint8Array[]) => {
@@ -17,7 +19,7 @@ function storeOf(records: ReadonlyMap<string, Uint8Array>, highWaterMarkBytes: n
   return { _getManySync, reads };
 }
 
-test("getMany of rocksdb reads on when the values are more than one answer has room for", () => {
+test("rocksdb's getMany reads again when the values exceed the size of one response", () => {
   const keys = Array.from({ length: 10 }, (_, i) => new Uint8Array([i]));
   const value = new Uint8Array(100);
   const records = new Map(keys.filter((_, i) => i !== 5).map((key) => [String(key), value]));

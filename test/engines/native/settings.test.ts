@@ -7,11 +7,11 @@ const SPECS = {
   bytes: { kind: "integer", default: 10, min: 1, max: 100, meaning: "a size" },
 } as const;
 
-test("defaults stand where nothing was given", () => {
+test("omitted settings get their defaults", () => {
   expect(readSettings("e", {}, SPECS)).toEqual({ compression: true, bytes: 10 });
 });
 
-test("values come as they are, or as text from a command line", () => {
+test("settings are accepted as typed values, or as strings from a command line", () => {
   expect(readSettings("e", { compression: false, bytes: 1 }, SPECS)).toEqual({
     compression: false,
     bytes: 1,
@@ -23,16 +23,16 @@ test("values come as they are, or as text from a command line", () => {
 });
 
 test.each([
-  [{ bytes: 0 }, /bytes .* from 1 to 100, not 0/],
+  [{ bytes: 0 }, /bytes .* from 1 to 100, got 0/],
   [{ bytes: 101 }, /bytes/],
   [{ bytes: 1.5 }, /bytes/],
   [{ bytes: "" }, /bytes/],
-  [{ bytes: "ten" }, /bytes .* not ten/],
+  [{ bytes: "ten" }, /bytes .* got ten/],
   [{ bytes: true }, /bytes/],
   [{ compression: 1 }, /compression .* true or false/],
-  [{ size: 1 }, /no setting size; it has compression, bytes/],
+  [{ size: 1 }, /no setting size; valid settings: compression, bytes/],
   [{ constructor: 1 }, /no setting constructor/],
-])("%o is refused by name", (given, message) => {
+])("rejects %o with an error that names the setting", (given, message) => {
   let error: unknown;
   try {
     readSettings("e", given as Record<string, string | number | boolean>, SPECS);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { MicrotaskGroupCommit } from "../../../engines/native/native-engine.ts";
 
-test("the writers of a turn share a commit and a promise", async () => {
+test("writers in the same tick share one commit and one promise", async () => {
   let commits = 0;
   const turn = new MicrotaskGroupCommit(() => commits++);
   const first = turn.join();
@@ -15,7 +15,7 @@ test("the writers of a turn share a commit and a promise", async () => {
   expect(commits).toBe(2);
 });
 
-test("writers that one commit woke meet again in the next", async () => {
+test("writers resumed by one commit share the next commit", async () => {
   let commits = 0;
   const turn = new MicrotaskGroupCommit(() => commits++);
   const client = async () => {
@@ -25,7 +25,7 @@ test("writers that one commit woke meet again in the next", async () => {
   expect(commits).toBe(10);
 });
 
-test("settled early, it commits once", async () => {
+test("settle() commits a pending group early, and only once", async () => {
   let commits = 0;
   const turn = new MicrotaskGroupCommit(() => commits++);
   turn.settle();
@@ -39,7 +39,7 @@ test("settled early, it commits once", async () => {
   expect(commits).toBe(2);
 });
 
-test("all that wait learn of a failure, and the next turn is a new one", async () => {
+test("a failed commit rejects all its writers, and the next group starts afresh", async () => {
   let fail = true;
   const turn = new MicrotaskGroupCommit(() => {
     if (fail) throw new Error("disk");

@@ -3,7 +3,7 @@ import { loadEngine, openEngine } from "../../../engines/registry.ts";
 
 const KEY = new Uint8Array([1]);
 
-test("every read is found, with a value of the length that was asked for", async () => {
+test("every read returns a value of the configured length", async () => {
   const engine = await openEngine("null", { dir: "/nowhere", settings: { valueBytes: "7" } });
   expect(await engine.get(KEY)).toHaveLength(7);
   engine.put(KEY, KEY);
@@ -12,7 +12,7 @@ test("every read is found, with a value of the length that was asked for", async
   expect(await engine.getMany([KEY, KEY])).toHaveLength(2);
 });
 
-test("nothing is a promise, so that nothing is waited for", async () => {
+test("operations return synchronously, without a promise", async () => {
   const engine = await openEngine("null", { dir: "/nowhere" });
   expect(engine.get(KEY)).toHaveLength(100);
   expect(engine.put(KEY, KEY)).toBeUndefined();
@@ -25,7 +25,7 @@ test.each([
   [255, 255],
   [1000, 1000],
   [undefined, 100],
-])("a scan with limit %s gives %s records", async (limit, expected) => {
+])("a scan with limit %s returns %s records", async (limit, expected) => {
   const engine = await openEngine("null", { dir: "/nowhere" });
   const cursor = engine.scan({ gte: KEY, ...(limit === undefined ? {} : { limit }) });
   let count = 0;
@@ -38,12 +38,12 @@ test.each([
   expect(count).toBe(expected);
 });
 
-test("keys only are without values", async () => {
+test("a keys-only scan returns empty values", async () => {
   const engine = await openEngine("null", { dir: "/nowhere" });
   const chunk = await engine.scan({ keysOnly: true }).next();
   expect(chunk?.value(0)).toHaveLength(0);
 });
 
-test("it says that it keeps nothing", async () => {
+test("the engine declares that it is not persistent", async () => {
   expect((await loadEngine("null")).supports.persistent).toBe(false);
 });

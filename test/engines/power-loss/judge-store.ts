@@ -1,4 +1,4 @@
-// What became of a store that a loss of power left: opened and read, in words.
+// Opens and reads a store after a power loss, and describes the outcome.
 
 import { CaseContext } from "../../../engines/conformance/case.ts";
 import { type CrashedStore, expectPrefix } from "../../../engines/conformance/crash-plan.ts";
@@ -14,7 +14,7 @@ export async function judgeStore(
   const context = new CaseContext(module, { fileSystem, tempDir: store.dir }, "power");
   try {
     await expectPrefix(context, store);
-    return "as promised";
+    return "intact";
   } catch (error) {
     return describeError(error);
   } finally {

@@ -1,5 +1,5 @@
-// A process that opens what losses of power left, one store after the other, and says what became
-// of each: native stores may end their process over damage.
+// A child process that opens each store left by a power loss, and prints the outcome. It is a
+// separate process because a native engine may abort on damaged files.
 
 import type { CrashedStore } from "../../../engines/conformance/crash-plan.ts";
 import { loadEngine } from "../../../engines/registry.ts";

@@ -1,8 +1,8 @@
-// Goal: what was made durable stays durable, whatever is written later without a sync. Method: a
-// process writes to a store of each engine, and strace records what it asks of the kernel. From
-// that the folder is laid as a loss of power may leave it, at places and with losses that follow
-// from a seed. Another process looks for all that a returned flush, close or synced write had
-// covered.
+// Goal: durable data stays durable, regardless of later unsynced writes. Method: a process writes
+// to a store of each engine while strace records its system calls. From the trace, the test builds
+// the folders that a power loss could leave; a seed determines when power is lost and which
+// unsynced data is dropped. Each folder must contain everything covered by a flush, close or synced
+// write that had returned.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -37,7 +37,7 @@ interface Case {
   readonly mayHaveHoles?: boolean;
 }
 
-/** sqlite needs a thousand writes to come back to the start of its log. */
+/** Operations per open-close cycle. sqlite needs a thousand writes to wrap around its log. */
 const LIVES = [300, 1300];
 
 const OWN: readonly Case[] = OWN_ENGINES.flatMap((module) =>
@@ -65,10 +65,13 @@ function program(name: string): string {
 
 function run(command: string, args: readonly string[]): string {
   const { stdout, stderr, status, signal } = spawnSync(command, args, { encoding: "utf8" });
-  return status === 0 ? stdout : `${stdout}ended by ${signal ?? status}: ${stderr.slice(-2000)}`;
+  return status === 0 ? stdout : `${stdout}exited with ${signal ?? status}: ${stderr.slice(-2000)}`;
 }
 
-/** What was done in a folder of its own for each case, by one process, since starts take long. */
+/**
+ * Records the disk events of each case in its own folder. One process runs all cases, because
+ * startup is slow.
+ */
 function record(root: string, cases: readonly Case[]): Map<Case, DiskEvent[]> {
   const tasks = cases.map(({ engine, durability, lives, settings = {} }, i): WriterTask => {
     const dir = path.join(root, String(i));
@@ -77,17 +80,17 @@ function record(root: string, cases: readonly Case[]): Map<Case, DiskEvent[]> {
     return { engine, dir, options, lives, flushEvery: 50 };
   });
   const trace = path.join(root, "trace");
-  // strace does not see what is written to mapped memory.
+  // strace cannot see writes to mapped memory, so disable them.
   const isMapped = process.allowedNodeEnvironmentFlags.has("--no-experimental-ffi");
   const flags = isMapped ? ["--no-experimental-ffi"] : [];
-  const writer = [process.execPath, ...flags, program("writer.ts"), JSON.stringify(tasks)];
+  const writer = [process.execPath, ...flags, program("./writer.ts"), JSON.stringify(tasks)];
   expect(run("strace", [...buildStraceArgs(trace), ...writer])).toBe("");
   expect(fs.statSync(trace).size).toBeLessThan(TRACE_BYTES_MAX);
   const events = readTrace(fs.readFileSync(trace), root);
   return new Map(cases.map((one, i) => [one, eventsIn(String(i), events)]));
 }
 
-/** The events in this folder, with the names that files have there. */
+/** Returns the events inside `folder`, with paths relative to it. */
 function eventsIn(folder: string, events: readonly DiskEvent[]): DiskEvent[] {
   const inFolder = (file: string) => path.relative(folder, file);
   return events
@@ -100,8 +103,9 @@ function eventsIn(folder: string, events: readonly DiskEvent[]): DiskEvent[] {
 }
 
 /**
- * LevelDB and RocksDB do not open, at any level, when the end of their list of files is torn, or
- * names a file that is not there yet. So the list is as it was synced last: flushes are judged.
+ * Drops unsynced writes to MANIFEST files. At any durability level, LevelDB and RocksDB fail to
+ * open if their manifest has a torn end or names a file that does not exist yet. This test checks
+ * flushes, so it keeps the manifest as of its last sync.
  */
 function withSyncedLists(events: readonly DiskEvent[]): DiskEvent[] {
   return events.filter(({ kind, file }, i) => {
@@ -112,11 +116,14 @@ function withSyncedLists(events: readonly DiskEvent[]): DiskEvent[] {
 
 interface Loss {
   readonly store: CrashedStore;
-  /** What is left, by path. */
+  /** The contents of the surviving files, by path. */
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 
-/** Places right after something was made durable, and anywhere behind the first of them. */
+/**
+ * Picks power losses: half right after data became durable, half anywhere after the first such
+ * point.
+ */
 function drawLosses(dir: string, events: readonly DiskEvent[], one: Case): Loss[] {
   const notes = events.flatMap((event, i) =>
     event.kind === "write" && event.file === "DURABLE"
@@ -157,10 +164,10 @@ function judgeOnDisk(engine: string, losses: readonly Loss[]): string {
     fs.writeFileSync(file, bytes);
   }
   const task: JudgeTask = { engine, stores: losses.map(({ store }) => store) };
-  return run(process.execPath, [program("judge.ts"), JSON.stringify(task)]);
+  return run(process.execPath, [program("./judge.ts"), JSON.stringify(task)]);
 }
 
-describe.skipIf(!hasProgram(process.env, ["strace"]))("a loss of power, seen by strace", () => {
+describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated from strace", () => {
   let root = "";
   let recorded: ReadonlyMap<Case, DiskEvent[]> = new Map();
   beforeAll(async () => {
@@ -174,7 +181,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a loss of power, seen by 
   });
 
   it.each(CASES)(
-    "leaves what $engine made durable at $durability, if it is installed",
+    "keeps what $engine made durable at $durability, if the engine is installed",
     async (one) => {
       const events = recorded.get(one);
       if (events === undefined) return;
@@ -184,7 +191,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a loss of power, seen by 
         const said = isOwn(module)
           ? await judgeInMemory(module, losses)
           : judgeOnDisk(one.engine, losses);
-        expect(said).toBe(losses.map(({ store }) => `${store.at}: as promised\n`).join(""));
+        expect(said).toBe(losses.map(({ store }) => `${store.at}: intact\n`).join(""));
       });
     },
   );

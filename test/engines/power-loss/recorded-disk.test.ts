@@ -13,10 +13,10 @@ const synced = (file: string, sync: number): DiskEvent[] => [
   { kind: "sync-begin", file, sync },
   { kind: "sync-end", file, sync },
 ];
-/** The recorded folder itself. */
+/** The path of the recorded folder itself. */
 const FOLDER = "";
 
-/** What of each file was seen, over many losses. */
+/** Simulates many power losses, and returns the distinct contents that each file was left with. */
 function seen(events: readonly DiskEvent[]): Record<string, string[]> {
   const found: Record<string, Set<string>> = {};
   const names = new Set(events.map((event) => event.file));
@@ -31,14 +31,14 @@ function seen(events: readonly DiskEvent[]): Record<string, string[]> {
   return Object.fromEntries(Object.entries(found).map(([name, all]) => [name, [...all].sort()]));
 }
 
-test("what was synced is there, and of the rest all, some or nothing", () => {
+test("synced data survives, and unsynced data may or may not", () => {
   const events = [open("a"), write("a", "old"), ...synced("a", 1), write("a", "new")];
   expect(seen(events)).toEqual({ a: ["absent", "new", "old"] });
   const { a, b } = seen([...events, ...synced(FOLDER, 2), open("b")]);
   expect({ a, b }).toEqual({ a: ["new", "old"], b: ["", "absent"] });
 });
 
-test("names change in their order, and a synced folder keeps them", () => {
+test("directory changes survive in order, and a folder sync makes them durable", () => {
   const changes: DiskEvent[] = [
     ...[open("a"), open("c"), ...synced(FOLDER, 1)],
     { kind: "rename", file: "a", to: "b" },

@@ -25,7 +25,7 @@ const WRITES = [
   "8 +++ exited with 0 +++",
 ];
 
-test("positions follow from what was written before; threads are told apart", () => {
+test("tracks file positions across writes, and matches calls by thread", () => {
   const told = read(...WRITES).map((event) => {
     const at = event.kind === "write" ? [event.position, Buffer.from(event.bytes).toString()] : [];
     return [event.kind, ...at];
@@ -40,7 +40,7 @@ test("positions follow from what was written before; threads are told apart", ()
   ]);
 });
 
-test("files and folders are synced, renamed and removed by their names", () => {
+test("parses syncs, renames and removals of files and folders", () => {
   const events = read(
     `7 fsync(5<${hex("/room")}>) = 0`,
     `7 rename(${quoted("a")}, ${quoted("b")}) = 0`,
@@ -59,25 +59,33 @@ const map = (name: string) =>
 const punch = (flags: string) => `7 fallocate(${file(3, "a")}, ${flags}, 0, 4096) = 0`;
 
 test.each([
-  ["a file that is written through a memory map", map("a"), "mmap of a is not modelled"],
-  ["a second name", `7 link(${quoted("a")}, ${quoted("b")}) = 0`, "link of a is not modelled"],
-  ["a hole", punch("FALLOC_FL_KEEP_SIZE|FALLOC_FL_PUNCH_HOLE"), "fallocate of a is not modelled"],
+  ["a file that is written through a memory map", map("a"), "mmap on a is not supported"],
+  ["a hard link", `7 link(${quoted("a")}, ${quoted("b")}) = 0`, "link on a is not supported"],
   [
-    "a copied descriptor",
-    `7 write(${file(9, "a")}, "${hex("x")}", 1) = 1`,
-    "copied descriptor of a",
+    "a punched hole",
+    punch("FALLOC_FL_KEEP_SIZE|FALLOC_FL_PUNCH_HOLE"),
+    "fallocate on a is not supported",
   ],
-  ["a write that was not recorded whole", `7 write(${file(3, "a")}, "", 1) = 1`, "1 bytes belong"],
-  ["a line that was cut off", `7 unlink(${quoted("a")}`, "where a call with its result belongs"],
-])("%s cannot be judged", (_, line, message) => {
+  [
+    "a duplicated descriptor",
+    `7 write(${file(9, "a")}, "${hex("x")}", 1) = 1`,
+    "duplicated descriptor on a",
+  ],
+  [
+    "a write with truncated data",
+    `7 write(${file(3, "a")}, "", 1) = 1`,
+    "expected 1 bytes of data",
+  ],
+  ["a truncated line", `7 unlink(${quoted("a")}`, "expected a system call and its result"],
+])("rejects a trace with %s", (_, line, message) => {
   expect(() => read(open(3, "a"), line)).toThrow(message);
 });
 
-test("room that is only reserved, and locks in memory, change no file", () => {
+test("ignores preallocation and memory-mapped lock files", () => {
   expect(read(punch("FALLOC_FL_KEEP_SIZE"), map("lock.mdb"))).toEqual([]);
 });
 
-/** Throws if an event cannot have happened. */
+/** Throws if the event is impossible. */
 function check(event: DiskEvent, begun: Set<number>): void {
   assert(!event.file.startsWith(".."), event.file);
   const isSize = (number: number) => Number.isSafeInteger(number) && number >= 0;
@@ -87,7 +95,7 @@ function check(event: DiskEvent, begun: Set<number>): void {
   if (event.kind === "sync-end") assert(begun.delete(event.sync), `sync ${event.sync}`);
 }
 
-test("any text is a list of events, or refused", () => {
+test("fuzzing: any input yields valid events or is rejected", () => {
   const others = [
     open(4, "log", "O_WRONLY|O_CREAT|O_TRUNC|O_APPEND|O_DSYNC"),
     `7 write(${file(4, "log")}, "${hex("x")}", 1) = 1`,

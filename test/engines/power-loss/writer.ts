@@ -1,5 +1,6 @@
-// A process that writes to one store after the other while strace looks on. In a file beside each
-// store it notes, by number, each operation that has been made durable, and all before it.
+// A child process that writes to each store in sequence, under strace. Whenever an operation and
+// all earlier ones are durable, it appends the operation's number to a file named DURABLE next to
+// the store.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -12,9 +13,12 @@ export interface WriterTask {
   /** An empty folder. */
   readonly dir: string;
   readonly options: Pick<EngineOptions, "durability" | "cacheBytes" | "settings">;
-  /** Operations between an opening and a closing of the store. */
+  /** The number of operations in each open-close cycle of the store. */
   readonly lives: readonly number[];
-  /** Flushes after so many operations, in the first half of each life, at levels below `group`. */
+  /**
+   * Below durability `group`, the number of operations between flushes in the first half of each
+   * cycle.
+   */
   readonly flushEvery: number;
 }
 

@@ -1,4 +1,5 @@
-// A batch gives back its operations, packed or not, and whoever has packed them.
+// Goal: a batch returns the operations that were added, also after packing or conversion from
+// another Batch implementation.
 
 import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -16,7 +17,7 @@ function operationsOf(batch: Batch): Operation[] {
   return found;
 }
 
-test("operations come back from a batch, by number and from another thread", () => {
+test("a batch returns its operations in order and by index, also after copying", () => {
   const below = seeded(3);
   const random = (length: number) => Buffer.from(Array.from({ length }, () => below(256)));
   const batch = new WriteBatch();

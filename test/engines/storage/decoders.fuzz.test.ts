@@ -1,4 +1,5 @@
-// Logs, manifests and marks of folders: damaged ones are refused, or give what was written.
+// Fuzzes the decoders of logs, manifests and marker files: damaged input must either be rejected or
+// decode to what was written.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -31,7 +32,7 @@ function withFile(file: string, content: Uint8Array): MemoryFileSystem {
   return new MemoryFileSystem(new Map([[file, content]]));
 }
 
-/** Records of each kind and of several lengths, with a batch of three. */
+/** Creates a log with records of each kind and of several lengths, including a batch of three. */
 function logOf(durability: Durability): Uint8Array {
   const fileSystem = new MemoryFileSystem();
   fileSystem.makeDirSync(DIR);
@@ -51,14 +52,14 @@ function logOf(durability: Durability): Uint8Array {
   return fileSystem.readFileSync(LOG);
 }
 
-/** Checks that every record of the log is the one that was written at its place. */
+/** Scans the log, and checks that each record equals the one originally written at its offset. */
 function scan(file: File, sample: Uint8Array, durability: Durability, isLast: boolean): number {
   const options = { file, fileId: FILE_ID, from: LOG_HEADER_BYTES, durability, provenBytes: 0 };
   let next = LOG_HEADER_BYTES;
   const { end, tornBytes } = scanLog({ ...options, isLast }, (buffer, at, offset, length) => {
     const record = buffer.bytes.subarray(at, at + length);
     const isWritten = Buffer.compare(record, sample.subarray(offset, offset + length)) === 0;
-    assert(isWritten && offset === next, `another record at ${offset}`);
+    assert(isWritten && offset === next, `wrong record at offset ${offset}`);
     next = offset + length;
   });
   assert.strictEqual(end, next);
@@ -69,21 +70,25 @@ function scan(file: File, sample: Uint8Array, durability: Durability, isLast: bo
   return end;
 }
 
-test.each<Durability>(["os", "sync"])("a damaged log written at %s", (durability) => {
-  fuzz({
-    samples: [logOf(durability)],
-    refusals: ["ENGINE_CORRUPTION"],
-    takes(input, sample) {
-      const file = withFile(LOG, input).openSync(LOG, "read");
-      // The end of a torn log is cut off, and any other log is whole or damaged.
-      const end = scan(file, sample, durability, true);
-      assert.strictEqual(readLogHeader(file, FILE_ID), durability);
-      return scan(file, sample, durability, false) === end;
-    },
-  });
-});
+test.each<Durability>(["os", "sync"])(
+  "a damaged log at %s yields no wrong record",
+  (durability) => {
+    fuzz({
+      samples: [logOf(durability)],
+      refusals: ["ENGINE_CORRUPTION"],
+      takes(input, sample) {
+        const file = withFile(LOG, input).openSync(LOG, "read");
+        // The last log may have a torn end, which is truncated. Any other log is either intact or
+        // corrupt.
+        const end = scan(file, sample, durability, true);
+        assert.strictEqual(readLogHeader(file, FILE_ID), durability);
+        return scan(file, sample, durability, false) === end;
+      },
+    });
+  },
+);
 
-test("a damaged manifest", () => {
+test("a damaged manifest is rejected or decodes unchanged", () => {
   const entries = [
     { name: "000001.log", sizeBytes: 134217704 },
     { name: "000003.log", sizeBytes: undefined },
@@ -103,7 +108,7 @@ test("a damaged manifest", () => {
   });
 });
 
-test("a damaged mark of a folder", () => {
+test("a damaged marker file is rejected or decodes unchanged", () => {
   const identity = { engine: "hashlog", format: 1 };
   const fileSystem = new MemoryFileSystem();
   claimFolder(fileSystem, DIR, identity, false).release();
@@ -112,7 +117,7 @@ test("a damaged mark of a folder", () => {
     refusals: [],
     takes(input) {
       const found = readIdentity(input);
-      // A mark of an old release has no checksum, so any name may be in it.
+      // A marker file from an old release has no checksum, so it may decode to any name.
       const isChecked = Buffer.from(input).includes("\nchecksum ");
       if (found !== undefined && isChecked) assert.deepStrictEqual(found, identity);
       return found !== undefined;

@@ -1,10 +1,11 @@
-// What a loss of power may leave of a MemoryDisk, worked out the slow way: from whole copies of
-// every state that a sync began with, and from every set of names that may be left.
+// A slow reference model of the states that a power loss may leave on a MemoryDisk. It keeps a full
+// copy of a file at the start of each sync, and enumerates every set of file names that may
+// survive.
 
 const SECTOR_BYTES = 512;
 
 interface ModelFile {
-  /** The device's state, then that at the begin of each sync that has not ended. */
+  /** The durable contents, followed by the contents at the start of each unfinished sync. */
   readonly begun: Uint8Array[];
   now: Uint8Array;
 }
@@ -60,7 +61,7 @@ export class DiskModel {
     file.now = now;
   }
 
-  /** Returns what the sync does when it ends. */
+  /** Starts a sync, and returns the function that completes it. */
   beginSync(name: string): () => void {
     const file = this.#live.get(name)!;
     const state = file.now.slice();
@@ -76,7 +77,10 @@ export class DiskModel {
     this.#durable = new Map(this.#live);
   }
 
-  /** What is wrong with that a loss of power left these files; undefined: nothing. */
+  /**
+   * Returns why a power loss cannot have left these files, or undefined if it can. With `isHarsh`,
+   * all unsynced changes must have been lost.
+   */
   judge(left: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
     const problems: string[] = [];
     for (const names of isHarsh ? [this.#durable] : this.#possibleNames()) {
@@ -87,7 +91,7 @@ export class DiskModel {
     return problems.join("; or ");
   }
 
-  /** These files are on the device, and there is nothing else. */
+  /** Resets the model to a disk that durably holds exactly these files. */
   adopt(left: ReadonlyMap<string, Uint8Array>): void {
     this.#durable = new Map();
     for (const [name, bytes] of left) this.#durable.set(name, { begun: [bytes], now: bytes });
@@ -102,7 +106,10 @@ export class DiskModel {
     this.#pending.push(change);
   }
 
-  /** The names after each choice of changes, without those that rest on a lost one. */
+  /**
+   * Returns the names left by each subset of the pending changes. A change that depends on a lost
+   * change is lost too.
+   */
   #possibleNames(): Names[] {
     const possible: Names[] = [];
     for (let choice = 0; choice < 2 ** this.#pending.length; choice++) {
@@ -126,11 +133,11 @@ export class DiskModel {
   ): string | undefined {
     const expected = [...names.keys()].sort().join(" ");
     const found = [...left.keys()].sort().join(" ");
-    if (expected !== found) return `the names are ${found}, not ${expected}`;
+    if (expected !== found) return `the file names are ${found}, expected ${expected}`;
     for (const [name, file] of names) {
       const bytes = left.get(name)!;
       const isRight = isHarsh ? isEqual(bytes, file.begun[0]!) : this.#isPossible(file, bytes);
-      if (!isRight) return `${name} has ${bytes.length} bytes that were not to be expected`;
+      if (!isRight) return `${name} has impossible contents (${bytes.length} bytes)`;
     }
     return undefined;
   }
@@ -138,7 +145,7 @@ export class DiskModel {
   #isPossible({ begun, now }: ModelFile, bytes: Uint8Array): boolean {
     const states = [...begun, now];
     const [durable] = states;
-    // Either a size that it had, or the end of a sector that was kept of what it has now.
+    // The size is either one that the file has had, or the end of a surviving appended sector.
     const isSize = states.some((state) => state.length === bytes.length);
     const isSectorEnd = bytes.length % SECTOR_BYTES === 0 && bytes.length > durable!.length;
     if (!isSize && !(isSectorEnd && bytes.length <= now.length)) return false;

@@ -1,7 +1,7 @@
-// Goal: every engine of our own keeps its promises on a MemoryDisk: after a kill, what was
-// acknowledged at `os` and above; after a loss of power, at `group` and `sync`; and always a
-// prefix of the writes. Method: random writes over several lives of a process on one disk, cut
-// off anywhere; then the same with disks and engines that lie, which must be noticed.
+// Goal: every built-in engine meets its durability guarantees on a MemoryDisk. Acknowledged writes
+// survive a kill at `os` and above, and a power loss at `group` and `sync`; the surviving writes
+// are always a prefix. Method: random writes over several crash cycles on one disk, interrupted at
+// random points. The same is repeated with syncs disabled in various ways, which must be detected.
 
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
@@ -16,7 +16,7 @@ import { type LivesOptions, StoreLives, type Tally } from "./store-lives.ts";
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 2000 : 6;
 const SEEDS_TO_CATCH = 30;
 const LIVES = 8;
-/** Syncs do not end. */
+/** Does nothing. As a `settle` callback, it leaves asynchronous syncs pending forever. */
 const NEVER = () => {};
 
 type Sabotage = NonNullable<LivesOptions["sabotage"]>;
@@ -46,17 +46,19 @@ async function runLives(
   return lives.tally;
 }
 
-describe.each(OWN_ENGINES)("$name on a disk in memory", (module) => {
+describe.each(OWN_ENGINES)("$name on an in-memory disk", (module) => {
   it.each<Durability>(["memory", "os", "group", "sync"])(
-    "at %s keeps what it promised over many deaths",
+    "at %s meets its guarantees over many crash cycles",
     async (durability) => {
       const total: Tally = { lives: 0, crashes: 0, losses: 0, refusals: 0 };
       for (let seed = 1; seed <= SEEDS; seed++) {
         const tally = await runLives({ module, durability }, seed);
         for (const name of Object.keys(total) as (keyof Tally)[]) total[name] += tally[name];
       }
-      expect(total.crashes, "lives that ended in an operation").toBeGreaterThan(total.lives / 10);
-      expect(total.losses, "ends that took something").toBeGreaterThan(total.lives / 20);
+      expect(total.crashes, "cycles that crashed during an operation").toBeGreaterThan(
+        total.lives / 10,
+      );
+      expect(total.losses, "crashes that lost writes").toBeGreaterThan(total.lives / 20);
     },
   );
 
@@ -68,7 +70,7 @@ describe.each(OWN_ENGINES)("$name on a disk in memory", (module) => {
     ["group", "group"],
     ["sync", "sync"],
   ])(
-    "what a process wrote at %s before it was killed, a flush of the next at %s makes safe",
+    "a process at %s is killed; a flush by the next one at %s makes its writes durable",
     async (durability, next) => {
       for (const count of [1, 20, 40, 60, 80]) {
         const disk = new MemoryDisk();
@@ -76,7 +78,7 @@ describe.each(OWN_ENGINES)("$name on a disk in memory", (module) => {
         const first = { durability, settings, fileSystem: disk.mount({ settle: NEVER }) };
         const engine = await open(module, STORE_DIR, first);
         for (let i = 0; i < count; i++) engine.put(bytes(`key${i}`), bytes("v".repeat(2000)));
-        // The writes reach the kernel at the end of the tick at `group`, and the device never.
+        // At `group`, the writes reach the kernel at the end of the tick, but are never synced.
         for (let turn = 0; turn < 100; turn++) await undefined;
         disk.kill();
         const second = { durability: next, settings, fileSystem: disk.mount() };
@@ -93,16 +95,16 @@ describe.each(OWN_ENGINES)("$name on a disk in memory", (module) => {
   );
 
   it.each<[string, Sabotage]>([
-    ["a disk that lies", lyingDisk],
-    ["syncs of files that are left out", withoutSyncs],
-    ["syncs of folders that are left out", withoutFolderSyncs],
-  ])("is caught with %s", async (_, sabotage) => {
+    ["the disk ignores syncs", lyingDisk],
+    ["file syncs are skipped", withoutSyncs],
+    ["folder syncs are skipped", withoutFolderSyncs],
+  ])("fails the check if %s", async (_, sabotage) => {
     const caught: string[] = [];
     for (let seed = 1; caught.length === 0 && seed <= SEEDS_TO_CATCH; seed++) {
       await runLives({ module, durability: "group", sabotage }, seed).catch((error: unknown) => {
         caught.push(String(error));
       });
     }
-    expect(caught.join()).toMatch(/what was promised is gone|not a state|ENGINE_|EngineError/);
+    expect(caught.join()).toMatch(/a guaranteed write was lost|not a state|ENGINE_|EngineError/);
   });
 });

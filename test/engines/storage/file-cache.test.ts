@@ -1,5 +1,5 @@
-// Goal: the file cache bounds descriptors, and loses nothing by it. Method: a disk in memory with
-// the smallest cache, which counts descriptors and can lose power.
+// Goal: the file cache limits the number of open descriptors without losing data. Method: an
+// in-memory disk that counts descriptors and can lose power, with the smallest cache.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -18,7 +18,7 @@ const CAPACITY = 8;
 
 class LimitedFileSystem extends MemoryFileSystem {
   readonly open = new Set<File>();
-  /** Like `ulimit -n`. */
+  /** The limit on open files, like `ulimit -n`. */
   descriptorsMax = 20;
 
   cachedFilesMax(): number {
@@ -46,7 +46,7 @@ function systemError(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** A file with an unsynced byte, and a function that evicts whatever can be evicted. */
+/** Returns a file with one unsynced byte, and a function that evicts every evictable file. */
 function setUp() {
   const fileSystem = new LimitedFileSystem(new Map([["/d/a", new Uint8Array(0)]]));
   const file = openCached(fileSystem, "/d/a", "write");
@@ -58,7 +58,7 @@ function setUp() {
 }
 
 describe("a cached file", () => {
-  it("is synced before it loses its descriptor", () => {
+  it("is synced before it is evicted", () => {
     const { fileSystem, file, evict } = setUp();
     evict();
     expect([fileSystem.open.size, fileSystem.find("/d/a")]).toEqual([CAPACITY, undefined]);
@@ -68,7 +68,7 @@ describe("a cached file", () => {
     expect([...fileSystem.files().get("/d/a")!]).toEqual([7]);
   });
 
-  it("reports a failure of that sync at every later one", async () => {
+  it("reports a failed eviction sync at every later sync", async () => {
     const { fileSystem, file, evict } = setUp();
     fileSystem.find("/d/a")!.syncSync = () => {
       throw systemError("EIO");
@@ -79,7 +79,7 @@ describe("a cached file", () => {
     await expect(file.sync()).rejects.toThrow("EIO");
   });
 
-  it("still syncs what another process has left unsynced", () => {
+  it("syncs data that a previous process left unsynced, even after eviction", () => {
     const { fileSystem, file, evict } = setUp();
     file.closeSync();
     const recovered = openCached(fileSystem, "/d/a", "write");
@@ -89,7 +89,7 @@ describe("a cached file", () => {
     expect([...fileSystem.files().get("/d/a")!]).toEqual([7]);
   });
 
-  it("still syncs what was written during a sync", async () => {
+  it("syncs data written during an earlier sync, even after eviction", async () => {
     const { fileSystem, file, evict } = setUp();
     const syncing = file.sync();
     file.writeSync(Uint8Array.of(8), 0, 1, 1);
@@ -115,7 +115,7 @@ describe("a cached file", () => {
     expect(fileSystem.find("/d/a")).toBeUndefined();
   });
 
-  it("is not created again after its removal, nor reopened after its close", () => {
+  it("is not recreated after it was removed, or reopened after it was closed", () => {
     const { fileSystem, file, evict } = setUp();
     evict();
     fileSystem.removeSync("/d/a");
@@ -125,7 +125,7 @@ describe("a cached file", () => {
     expect(() => file.sizeSync()).toThrow("EBADF");
   });
 
-  it("takes the descriptors of others when the process has none left", () => {
+  it("evicts other files when the process runs out of descriptors", () => {
     const { fileSystem, file, evict } = setUp();
     evict();
     fileSystem.descriptorsMax = 2;
@@ -133,8 +133,8 @@ describe("a cached file", () => {
   });
 });
 
-describe.each(["read", "write"] as const)("an evicted file on a real disk, to %s,", (mode) => {
-  /** Opens current/data, where `current` is a link to the folder a, and evicts it. */
+describe.each(["read", "write"] as const)("an evicted file on a real disk, in %s mode,", (mode) => {
+  /** Opens current/data, where `current` is a symlink to the folder `a`, and evicts the file. */
   function withEvictedFile(check: (file: File, at: (name: string) => string) => void) {
     return inTempDir(async (dir) => {
       const at = (name: string) => path.join(dir, name);
@@ -155,7 +155,7 @@ describe.each(["read", "write"] as const)("an evicted file on a real disk, to %s
     });
   }
 
-  it("stays the same when a link in its path gets another target", () =>
+  it("reopens the same file after a symlink in its path is retargeted", () =>
     withEvictedFile((file, at) => {
       fs.unlinkSync(at("current"));
       fs.symlinkSync("b", at("current"));
@@ -164,7 +164,7 @@ describe.each(["read", "write"] as const)("an evicted file on a real disk, to %s
       expect(text(read)).toBe("a");
     }));
 
-  it("fails as long as another file has its name", () =>
+  it("fails while its path refers to a different file", () =>
     withEvictedFile((file, at) => {
       fs.renameSync(at("a"), at("moved"));
       fs.renameSync(at("b"), at("a"));

@@ -1,5 +1,5 @@
-// Goal: a new store is where it was made after a loss of power, whatever its making was cut off
-// by. Method: the changing operations and the end of each process, one by one, on a MemoryDisk.
+// Goal: a new store survives a power loss, even if its creation was interrupted at any point and
+// then retried. Method: on a MemoryDisk, crash at each mutating operation in sequence.
 
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
@@ -12,11 +12,14 @@ import { bytes, contents, OWN_ENGINES, open } from "../support/stores.ts";
 const DIR = "/srv/app/stores/one";
 const IDENTITY = { engine: "hashlog", format: 1 };
 
-/** A file system that says which folders it syncs, and refuses some as the system does. */
+/**
+ * Wraps a file system to log folder creations and syncs. Syncing the folder `refused` fails with
+ * `code`.
+ */
 function recording(base: FileSystem, refused = "", code = ""): [FileSystem, string[]] {
   const synced: string[] = [];
   const syncDirSync = (dir: string): void => {
-    if (dir === refused) throw Object.assign(new Error(`${code}: planned`), { code });
+    if (dir === refused) throw Object.assign(new Error(`${code}: injected fault`), { code });
     synced.push(dir);
     base.syncDirSync(dir);
   };
@@ -29,7 +32,7 @@ function recording(base: FileSystem, refused = "", code = ""): [FileSystem, stri
 
 describe.each(OWN_ENGINES)("a new store of $name", (module) => {
   it.each<Durability>(["group", "sync"])(
-    "in new folders is there after a loss of power, with what was acknowledged at %s",
+    "in new folders survives a power loss with all writes acknowledged at %s",
     async (durability) => {
       const disk = new MemoryDisk();
       const fileSystem = disk.mount();
@@ -42,14 +45,16 @@ describe.each(OWN_ENGINES)("a new store of $name", (module) => {
     },
   );
 
-  it("is there after a loss of power when its making was cut off anywhere before", async () => {
+  it("survives a power loss if its first creation was interrupted at any point", async () => {
     for (let operation = 1; ; operation++) {
       const disk = new MemoryDisk();
       disk.crashAt(operation);
       const options = { durability: "sync" } as const;
       await open(module, DIR, { ...options, fileSystem: disk.mount() }).catch(() => {});
       if (!disk.hasCrashed) {
-        expect(operation, "folders made and synced, a mark, a manifest").toBeGreaterThan(12);
+        expect(operation, "operations for the folders, marker file and manifest").toBeGreaterThan(
+          12,
+        );
         return;
       }
       disk.kill();
@@ -58,14 +63,14 @@ describe.each(OWN_ENGINES)("a new store of $name", (module) => {
       disk.losePower();
       const again = await open(module, DIR, { ...options, fileSystem: disk.mount() });
       const found = await contents(again);
-      expect(found, `cut off at ${operation}`).toEqual(new Map([["key", "value"]]));
+      expect(found, `crash at operation ${operation}`).toEqual(new Map([["key", "value"]]));
       await again.close();
     }
   });
 });
 
 describe("the folders of a store", () => {
-  it("are made from the top, each synced before the next, and once", () => {
+  it("are created top-down, each synced before the next, and only once", () => {
     const [fileSystem, synced] = recording(new MemoryDisk().mount());
     claimFolder(fileSystem, DIR, IDENTITY, false).release();
     const made = ["/srv", "/srv/app", "/srv/app/stores", DIR];
@@ -73,17 +78,20 @@ describe("the folders of a store", () => {
     expect(synced).toEqual(["/", ...steps, DIR]);
     synced.length = 0;
     claimFolder(fileSystem, DIR, IDENTITY, false).release();
-    expect(synced, "a store that is there").toEqual([]);
+    expect(synced, "an existing store needs no syncs").toEqual([]);
   });
 
-  it.each(["EACCES", "EPERM", "EROFS"])("may be in one that is not ours to sync: %s", (code) => {
-    const disk = new MemoryDisk(new Map([["/srv/user/file", bytes("")]]));
-    const [fileSystem] = recording(disk.mount(), "/srv", code);
-    makeFolder(fileSystem, "/srv/user/store");
-    expect(fileSystem.existsSync("/srv/user/store")).toBe(true);
-  });
+  it.each(["EACCES", "EPERM", "EROFS"])(
+    "may have an ancestor that cannot be synced: %s",
+    (code) => {
+      const disk = new MemoryDisk(new Map([["/srv/user/file", bytes("")]]));
+      const [fileSystem] = recording(disk.mount(), "/srv", code);
+      makeFolder(fileSystem, "/srv/user/store");
+      expect(fileSystem.existsSync("/srv/user/store")).toBe(true);
+    },
+  );
 
-  it("are not made when a device fails, nor where we make folders and cannot sync them", () => {
+  it("cannot be created after an I/O error, or if the direct parent cannot be synced", () => {
     const files = new Map([["/srv/user/file", bytes("")]]);
     const cases: [string, string][] = [
       ["/srv", "EIO"],

@@ -1,5 +1,6 @@
-// Goal: at most 25 bytes a key beside the key itself, 8 more for the order, and no object a key, at
-// each million of keys. In the nightly form up to 17 million, beyond what a Map can hold.
+// Goal: the index needs at most 25 bytes per key in addition to the key itself, the ordered index
+// needs 8 more, and neither allocates an object per key. The nightly run checks this at every
+// million keys up to 17 million, which is more than a Map can hold.
 
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -10,20 +11,20 @@ import { seeded } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const KEY_BYTES = 16;
-/** How often the figures are read, in keys, and how many keys there are in the end. */
+/** The number of keys between two measurements. `MAX_KEYS` is the final number of keys. */
 const STEP_KEYS = isNightly ? 1_000_000 : 50_000;
 const MAX_KEYS = isNightly ? 17_000_000 : 1_000_000;
 const POINT_BYTES_MAX = 25;
 const ORDER_BYTES_MAX = 8;
-/** Leaves and tables are objects, one for hundreds or thousands of keys. */
+/** Leaves and tables are heap objects, but each holds hundreds or thousands of keys. */
 const HEAP_BYTES_A_KEY_MAX = 2;
 
-// What is dead and not collected yet is no memory of the index.
+// Collect garbage before measuring, so that dead objects are not counted as index memory.
 setFlagsFromString("--expose-gc");
 const collectGarbage = runInNewContext("gc") as () => void;
 
-describe("memory of the index", () => {
-  it("is at most 25 bytes a key, and 8 for the order", () => {
+describe("the index's memory usage", () => {
+  it("is at most 25 bytes per key, plus 8 for the ordered index", () => {
     const index = new KeyIndex();
     const random = seeded(1);
     const key = new Uint8Array(KEY_BYTES);
@@ -37,11 +38,11 @@ describe("memory of the index", () => {
         words[3] = i;
         index.insert(key);
       }
-      // Pages are taken a megabyte at a time, which shows while there are few.
+      // Pages are allocated one megabyte at a time, which matters while there are few keys.
       const slack = 1024 * 1024;
       const bytes = index.memoryBytes + index.entries.memoryBytes - slack;
       const perKey = bytes / i - KEY_BYTES;
-      if (perKey > POINT_BYTES_MAX) over.push(`${i} keys: ${perKey.toFixed(1)} bytes a key`);
+      if (perKey > POINT_BYTES_MAX) over.push(`${i} keys: ${perKey.toFixed(1)} bytes per key`);
     }
     expect(over).toEqual([]);
     const order = new OrderedIndex(index.entries, index.entries.listIds(index.size));
@@ -61,7 +62,7 @@ describe("memory of the index", () => {
     ["ascending", (i: number) => i],
     ["descending", (i: number) => 0xffff_ffff - i],
     ["scattered", (i: number) => Math.imul(i, 0x9e3779b1) >>> 0],
-  ] as const)("of the order stays so when keys come in one by one, %s", (_name, numberOf) => {
+  ] as const)("for ordering stays below 8 bytes per key with %s inserts", (_name, numberOf) => {
     const index = new KeyIndex();
     const order = new OrderedIndex(index.entries, new Uint32Array(0));
     const key = new Uint8Array(4);

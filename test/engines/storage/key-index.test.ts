@@ -1,4 +1,4 @@
-// The index holds what a Map holds, and goes on where a Map stops.
+// Goal: KeyIndex behaves like a Map, and keeps working beyond the maximum size of a Map.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -7,7 +7,7 @@ import { KeyIndex } from "../../../engines/storage/key-index.ts";
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 describe("KeyIndex", () => {
-  it("agrees with a Map over random keys, with words set and read", () => {
+  it("matches a Map for random keys and the numbers stored with them", () => {
     const keys = fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 300 });
     fc.assert(
       fc.property(keys, (list) => {
@@ -25,7 +25,7 @@ describe("KeyIndex", () => {
     );
   });
 
-  it("takes the longest and the empty key, which differ from their neighbours", () => {
+  it("distinguishes the empty and the longest key from keys of similar length", () => {
     const index = new KeyIndex();
     const keys = [
       new Uint8Array(0),
@@ -55,9 +55,9 @@ describe("KeyIndex", () => {
     }
   });
 
-  it.each([0, 20_000, 50_000])("loads 50,000 new keys at once, %i expected", (expected) => {
+  it.each([0, 20_000, 50_000])("bulk-loads 50,000 keys with a size estimate of %i", (expected) => {
     const index = new KeyIndex();
-    // Fewer than there will be: it is a hint, not a promise.
+    // The count is only an estimate, and may be too low.
     index.startLoad(expected);
     const key = new Uint8Array(7);
     for (let i = 0; i < 50_000; i++) {
@@ -76,7 +76,7 @@ describe("KeyIndex", () => {
     expect(index.entries.a(index.find(new Uint8Array([1, 0, 0])))).toBe(2);
   });
 
-  it("finds its way among keys of equal hashes' neighbours: tables grow and split", () => {
+  it("finds exactly the inserted keys after its hash tables grow and split", () => {
     const index = new KeyIndex();
     const text = new TextEncoder();
     for (let i = 0; i < 60_000; i++) index.insert(text.encode(`user${i}`));
@@ -86,7 +86,7 @@ describe("KeyIndex", () => {
     expect(missing).toBe(0);
   });
 
-  it.skipIf(!isNightly)("nightly: goes past 2^24 keys, where a Map throws", () => {
+  it.skipIf(!isNightly)("nightly: holds more than 2^24 keys, where a Map throws", () => {
     const index = new KeyIndex();
     const count = 2 ** 24 + 1000;
     const key = new Uint8Array(4);

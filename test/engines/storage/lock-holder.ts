@@ -1,6 +1,6 @@
-// A process that locks the folder that it is given, says how that went, and holds on until its
-// input ends. `release-0.1` locks as that release did; `no-binary` as on a machine for which
-// fs-native-extensions has no binary.
+// A child process that locks the given folder, prints the outcome, and holds the lock until its
+// stdin closes. Mode `release-0.1` locks the way that release did; `no-binary` simulates a platform
+// for which fs-native-extensions has no binary.
 
 import fs from "node:fs";
 import Module from "node:module";

@@ -1,5 +1,5 @@
-// The lock on a folder holds as long as its holder does not let go, whatever the holder does beside
-// it, and against every release that can open the folder.
+// Goal: a folder stays locked until the holder releases the lock, whatever else the holder does
+// with its files. The lock excludes every ringbench release that can open the folder.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -15,15 +15,18 @@ import { inTempDir } from "../support/stores.ts";
 const HOLDER = fileURLToPath(new URL("./lock-holder.ts", import.meta.url));
 const LOCKED = expect.objectContaining({ code: "ENGINE_LOCKED" });
 
-type How = "today" | "no-binary" | "release-0.1";
-/** What a process is told whose lock is refused: our code, or that of SQLite. */
+type How = "current" | "no-binary" | "release-0.1";
+/**
+ * The output of a process that fails to get the lock: our error code, or SQLite's (5 is
+ * SQLITE_BUSY).
+ */
 const REFUSED: Readonly<Record<How, string>> = {
-  today: "refused: ENGINE_LOCKED",
+  current: "refused: ENGINE_LOCKED",
   "no-binary": "refused: ENGINE_LOCKED",
   "release-0.1": "refused: 5",
 };
 
-/** Starts a process that locks the folder; `kill` returns when it is gone. */
+/** Starts a process that locks the folder. `kill` resolves when the process has exited. */
 async function startHolder(how: How, dir: string) {
   const child = spawn(process.execPath, [HOLDER, how, dir], {
     stdio: ["pipe", "pipe", "inherit"],
@@ -40,7 +43,7 @@ async function startHolder(how: How, dir: string) {
   };
 }
 
-/** What a process of its own is told when it tries to lock the folder. */
+/** Tries to lock the folder from a new process, and returns that process's output. */
 async function tryFromOutside(how: How, dir: string): Promise<string> {
   const holder = await startHolder(how, dir);
   await holder.kill();
@@ -48,7 +51,7 @@ async function tryFromOutside(how: How, dir: string): Promise<string> {
 }
 
 describe("lockSync", () => {
-  it("refuses a second lock until the first is released", async () => {
+  it("rejects a second lock until the first is released", async () => {
     await inTempDir(async (dir) => {
       const lock = nodeFileSystem.lockSync(dir);
       expect(() => nodeFileSystem.lockSync(dir)).toThrow(LOCKED);
@@ -58,33 +61,33 @@ describe("lockSync", () => {
     });
   });
 
-  it("outlives the garbage collection of an unreferenced handle", async () => {
+  it("keeps the lock when its handle is garbage collected", async () => {
     setFlagsFromString("--expose-gc");
     const collectGarbage = runInNewContext("gc") as () => void;
     await inTempDir(async (dir) => {
       nodeFileSystem.lockSync(dir);
       for (let i = 0; i < 5; i++) {
         collectGarbage();
-        // A turn of the event loop, in which finalizers run.
+        // Wait for one event-loop tick, so that finalizers run.
         await fs.promises.stat(dir);
       }
       expect(() => nodeFileSystem.lockSync(dir)).toThrow(LOCKED);
     });
   });
 
-  it.each(["today", "release-0.1"] as const)(
-    "holds against a process of %s while its own process copies the folder",
+  it.each(["current", "release-0.1"] as const)(
+    "excludes another process (%s), even after the holder copies the folder",
     async (how) => {
       await inTempDir(async (parent) => {
         const dir = path.join(parent, "data");
         fs.mkdirSync(dir);
         const lock = nodeFileSystem.lockSync(dir);
         expect(await tryFromOutside(how, dir)).toBe(REFUSED[how]);
-        // Opens and closes every file in it, LOCK as well.
+        // Copying opens and closes every file in the folder, including LOCK.
         fs.cpSync(dir, path.join(parent, "backup"), { recursive: true });
         fs.readFileSync(path.join(dir, "LOCK"));
         expect(await tryFromOutside(how, dir)).toBe(REFUSED[how]);
-        // A backup is a folder of its own.
+        // The copy can be locked independently.
         nodeFileSystem.lockSync(path.join(parent, "backup")).release();
         lock.release();
         expect(await tryFromOutside(how, dir)).toBe("locked");
@@ -92,8 +95,8 @@ describe("lockSync", () => {
     },
   );
 
-  it.each(["today", "no-binary", "release-0.1"] as const)(
-    "is refused while a process of %s holds the folder, and free once that is killed",
+  it.each(["current", "no-binary", "release-0.1"] as const)(
+    "fails while another process (%s) holds the lock, and succeeds once it is killed",
     async (how) => {
       await inTempDir(async (dir) => {
         const holder = await startHolder(how, dir);

@@ -1,5 +1,5 @@
-// What each level waits for, and who waits together: a log on a file whose syncs end when the test
-// says so.
+// Tests what a write waits for at each durability level, and which writes are grouped. The log is
+// written to a fake file whose syncs the test completes.
 
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
@@ -8,12 +8,12 @@ import { LogWriter } from "../../../engines/storage/log-writer.ts";
 import { RecordKind } from "../../../engines/storage/record.ts";
 import { bytes } from "../support/stores.ts";
 
-/** A file in memory that tells what was done to it. */
+/** A fake file that records the calls made on it. */
 class TestFile implements File {
   readonly path = "test.log";
   readonly calls: string[] = [];
   sizeBytes = 0;
-  /** The syncs that have not ended, oldest first. */
+  /** The pending syncs, oldest first. */
   readonly syncs: PromiseWithResolvers<void>[] = [];
 
   readSync(): number {
@@ -27,7 +27,7 @@ class TestFile implements File {
     this.sizeBytes = position + length;
   }
   syncSync(): void {
-    this.calls.push("sync now");
+    this.calls.push("sync (blocking)");
   }
   sync(): Promise<void> {
     this.calls.push("sync");
@@ -36,7 +36,7 @@ class TestFile implements File {
     return pending.promise;
   }
   truncateSync(sizeBytes: number): void {
-    this.calls.push(`cut to ${sizeBytes}`);
+    this.calls.push(`truncate to ${sizeBytes}`);
   }
   sizeSync(): number {
     return this.sizeBytes;
@@ -63,17 +63,17 @@ function start(durability: Durability, writeGrouping: "one" | "tick", scratch = 
   return { file, writer, put };
 }
 
-/** Lets every microtask that is due run. */
+/** Runs pending microtasks. */
 const settle = async () => {
   for (let i = 0; i < 20; i++) await undefined;
 };
 
-/** 20 + 4 + 8 bytes. */
+/** The size of a record: a 20-byte header, a 4-byte key and an 8-byte value. */
 const RECORD = 32;
 const MARK = 20;
 
 describe("LogWriter", () => {
-  it("writes nothing before the acknowledgement at memory, and one write(2) each at os", () => {
+  it("acknowledges without writing at memory, and issues one write(2) per put at os", () => {
     const memory = start("memory", "one");
     expect(memory.put()).toBeUndefined();
     expect(memory.file.calls).toEqual([]);
@@ -96,15 +96,15 @@ describe("LogWriter", () => {
     await next;
   });
 
-  it("syncs each write at sync, with a mark in the log from the second on", () => {
+  it("syncs each write at sync, and adds a sync mark before all but the first", () => {
     const { file, put } = start("sync", "one");
     put();
     put();
     expect(file.calls).toEqual([
       `write ${RECORD} at 24`,
-      "sync now",
+      "sync (blocking)",
       `write ${MARK + RECORD} at ${24 + RECORD}`,
-      "sync now",
+      "sync (blocking)",
     ]);
   });
 
@@ -114,7 +114,7 @@ describe("LogWriter", () => {
     void Promise.resolve(put()).then(() => done.push("first"));
     await settle();
     expect(file.calls).toEqual([`write ${RECORD} at 24`, "sync"]);
-    // This one comes while the sync runs: it must not be acknowledged by it.
+    // These writes arrive while the sync is running, so that sync must not acknowledge them.
     void Promise.resolve(put()).then(() => done.push("second"));
     void Promise.resolve(put()).then(() => done.push("third"));
     await settle();
@@ -130,7 +130,7 @@ describe("LogWriter", () => {
     expect(done).toEqual(["first", "second", "third"]);
   });
 
-  it("gives a failed sync to all that wait, and takes no more writes", async () => {
+  it("rejects all waiting writes when a sync fails, and accepts no more", async () => {
     const { file, put } = start("group", "tick");
     const first = Promise.resolve(put());
     const outcome = Promise.allSettled([first, settle().then(() => put())]);
@@ -141,10 +141,10 @@ describe("LogWriter", () => {
     );
     expect(codes).toEqual(["ENGINE_IO", "ENGINE_IO"]);
     expect(() => put()).toThrow(expect.objectContaining({ code: "ENGINE_READ_ONLY" }));
-    expect(file.syncs.length, "a failed sync is never tried again").toBe(1);
+    expect(file.syncs.length, "a failed sync must not be retried").toBe(1);
   });
 
-  it("seals a file with all of it on the device, or of a scratch store at os written", () => {
+  it("writes and syncs a file when sealing it; scratch stores below group skip the sync", () => {
     for (const durability of ["memory", "os", "group", "sync"] as const) {
       for (const scratch of [false, true]) {
         const { file, writer, put } = start(durability, "tick", scratch);

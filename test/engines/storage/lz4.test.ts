@@ -1,4 +1,5 @@
-// Blocks come back from either side of the native module, and nothing else is taken for a block.
+// Goal: our LZ4 codec and the native module decode each other's blocks, and invalid input is
+// rejected.
 
 import { compressSync, uncompressSync } from "lz4-napi";
 import { expect, test } from "vitest";
@@ -6,7 +7,7 @@ import { compressBlock, uncompressBlock } from "../../../engines/storage/lz4.ts"
 import { decodeLz4 } from "../../../engines/storage/plain-lz4.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Bytes that repeat what stands `distance` before them, but for every so many. */
+/** Creates data that repeats with period `distance`, except for one random byte in about 60. */
 function repetitive(random: Random, length: number, distance: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) {
@@ -16,7 +17,7 @@ function repetitive(random: Random, length: number, distance: number): Uint8Arra
   return bytes;
 }
 
-test("a block comes back, whatever its length and the distance of its matches", () => {
+test("decodes native blocks of any length and match distance", () => {
   const random = new Random(5);
   const target = new Uint8Array(10_000);
   for (const length of [0, 1, 12, 13, 300, 4096, 9999, 70_000, 1_100_000]) {
@@ -35,7 +36,7 @@ test("a block comes back, whatever its length and the distance of its matches", 
   }
 });
 
-test("the native module reads what is compressed here, which is about as short", () => {
+test("our compressor's output is readable by the native module, and about as small", () => {
   const random = new Random(6);
   for (const length of [0, 1, 12, 13, 14, 20, 300, 4096, 65_536, 65_537]) {
     for (const distance of [1, 3, 7, 16, 40, 300, 65_535]) {
@@ -49,7 +50,7 @@ test("the native module reads what is compressed here, which is about as short",
   }
 });
 
-test("what is not a block gives nothing, or bytes of the length that it names", () => {
+test("a damaged block is rejected, or decodes to its declared length", () => {
   const random = new Random(7);
   const packed = compressSync(Buffer.from(repetitive(random, 4096, 40)));
   let refused = 0;
@@ -65,12 +66,12 @@ test("what is not a block gives nothing, or bytes of the length that it names", 
     else expect(Buffer.compare(found, plain)).toBe(0);
   }
   expect(refused).toBeGreaterThan(1000);
-  // It begins with a match, so there is nothing that it could repeat.
+  // This block starts with a match, which has no earlier output to copy from.
   expect(uncompressBlock(Uint8Array.of(8, 0, 0, 0, 4, 1, 0, 0))).toBeUndefined();
   expect(uncompressBlock(Uint8Array.of(8, 0, 0, 0))).toBeUndefined();
 });
 
-test.each([1, 5000])("a match at offset 0 is refused, with %i bytes for its length", (count) => {
+test.each([1, 5000])("rejects a match at offset 0 whose length takes %i bytes", (count) => {
   // One literal, a match, and five literals.
   const pack = (offset: number) => {
     const lengthBytes = [...new Array(count - 1).fill(255), 0];

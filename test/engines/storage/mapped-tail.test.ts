@@ -1,5 +1,6 @@
-// Goal: a file that expects appends has at any time what was written to it, as others read it, and
-// its exact length once it is synced, trimmed or closed. Method: random calls beside an array.
+// Goal: a file in append mode (`expectAppends`) shows other readers all written data at any time,
+// and has its exact length once it is synced, trimmed or closed. Method: random calls, compared
+// with a byte array.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -9,9 +10,10 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { hasProc } from "../../skips/skips.ts";
 import { inTempDir, seeded } from "../support/stores.ts";
 
-/** A full disk: ext4 makes a file longer, and then says that there was no room for all of it. */
+/** Simulates a full disk, where ext4's fallocate extends the file partly and then fails. */
 let isDiskFull = false;
-// Node 24 has no such module, and other systems no mapping: then files are written as ever.
+// Node 24 has no `node:ffi`, and mapping is only used on Linux. Elsewhere, files use ordinary
+// writes.
 const ffi = process.platform === "linux" ? process.getBuiltinModule("node:ffi") : undefined;
 if (ffi !== undefined) {
   const { dlopen } = ffi;
@@ -29,14 +31,14 @@ if (ffi !== undefined) {
 
 type Fallocate = (fd: number, mode: number, from: bigint, size: bigint) => number;
 
-/** How many files below the folder are mapped, removed ones too. */
+/** Counts the memory mappings of files under `dir`, including removed files. */
 function mappingsBelow(dir: string): number {
   if (!hasProc()) return 0;
   const maps = fs.readFileSync("/proc/self/maps", "utf8").split("\n");
   return maps.filter((line) => line.includes(`${dir}/`)).length;
 }
 
-/** Beyond the largest window of a mapping, and a few of its longest writes. */
+/** Larger than the largest mapping window plus a few maximum-size writes. */
 const FILE_BYTES_MAX = 3 * 1024 * 1024;
 const WRITE_BYTES_MAX = 10_000;
 
@@ -54,7 +56,7 @@ class Subject {
     this.#file.expectAppends!(true);
   }
 
-  /** Lengths and places are multiples of 4, as those of records; a few are not. */
+  /** Appends random data. Most lengths and offsets are multiples of 4, as for records. */
   append(): void {
     const random = this.#random;
     const words = random(20) === 0 ? random(WRITE_BYTES_MAX / 4) : random(50);
@@ -80,13 +82,13 @@ class Subject {
 
   endAppends(): void {
     this.#file.expectAppends!(false);
-    this.expectWhole("once no more appends are expected");
+    this.expectWhole("after leaving append mode");
     this.#file.expectAppends!(true);
   }
 
   close(): void {
     this.#file.closeSync();
-    this.expectWhole("after the close");
+    this.expectWhole("after closing");
   }
 
   get isFull(): boolean {
@@ -99,7 +101,7 @@ class Subject {
     expect(Buffer.compare(there.subarray(0, this.#end), this.#written), what).toBe(0);
     expect(
       there.subarray(this.#end).findIndex((byte) => byte !== 0),
-      `${what}: behind it`,
+      `${what}: bytes after the end must be zero`,
     ).toBe(-1);
   }
 
@@ -112,7 +114,7 @@ class Subject {
   }
 }
 
-it("a file that expects appends is as written, for random calls", async () => {
+it("a file in append mode contains exactly what random calls wrote", async () => {
   await inTempDir(async (dir) => {
     for (let seed = 1; seed <= 6; seed++) {
       const random = seeded(seed);
@@ -126,19 +128,19 @@ it("a file that expects appends is as written, for random calls", async () => {
         else subject.append();
       }
       subject.close();
-      expect(mappingsBelow(dir), `seed ${seed}: what is mapped after the close`).toBe(0);
+      expect(mappingsBelow(dir), `seed ${seed}: mappings left after closing`).toBe(0);
     }
   });
 });
 
-it("a file can be removed and closed while appends are expected", async () => {
+it("a file in append mode can be removed and closed", async () => {
   await inTempDir(async (dir) => {
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
     file.expectAppends!(true);
     file.writeSync(new Uint8Array(100), 0, 100, 0);
     nodeFileSystem.removeSync(file.path);
     file.writeSync(new Uint8Array(100), 0, 100, 100);
-    // Behind the mapped end.
+    // This write extends past the mapped region.
     file.writeSync(new Uint8Array(2 ** 20), 0, 2 ** 20, 200);
     expect(file.sizeSync()).toBe(200 + 2 ** 20);
     file.closeSync();
@@ -147,11 +149,11 @@ it("a file can be removed and closed while appends are expected", async () => {
   });
 });
 
-// XFS, Btrfs, bcachefs, OCFS2 and ZFS share the blocks of a copy. overlayfs may have any of them
-// below it.
+// File system types on which a copy of a file can share its blocks: XFS, Btrfs, bcachefs, OCFS2,
+// ZFS, and overlayfs, which may be backed by any of them.
 const SHARING = [0x5846_5342, 0x9123_683e, 0xca45_1a4e, 0x7461_636f, 0x2fc1_2fc1, 0x794c_7630];
 
-it("nothing is mapped where a copy of the file can take its room away", async () => {
+it("files are not mapped on file systems where a copy can share reserved blocks", async () => {
   const { statfsSync } = fs;
   await inTempDir(async (dir) => {
     for (const type of SHARING) {
@@ -167,7 +169,7 @@ it("nothing is mapped where a copy of the file can take its room away", async ()
   });
 });
 
-it("a disk without room for more than the record leaves no zeros behind it", async () => {
+it("a failed preallocation on a full disk leaves no trailing zeros", async () => {
   await inTempDir(async (dir) => {
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
     file.expectAppends!(true);

@@ -1,5 +1,5 @@
-// Goal: a MemoryDisk fails as it is told to, says so by the errors of an operating system, and is
-// left as the rules of each fault say. Method: each fault by itself.
+// Goal: a MemoryDisk injects the configured faults, reports them with operating system error codes,
+// and is left in the state that each fault specifies. Method: one test for each fault.
 
 import { describe, expect, it } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -22,8 +22,8 @@ function opened() {
 
 const error = (code: string) => expect.objectContaining({ code });
 
-describe("calls that no disk would do", () => {
-  it("throw the error of the operating system", () => {
+describe("a MemoryDisk without faults", () => {
+  it("throws operating system errors for invalid calls", () => {
     const { fileSystem, file } = opened();
     const byte = new Uint8Array(1);
     expect(() => fileSystem.openSync("/d/none", "read")).toThrow(error("ENOENT"));
@@ -46,7 +46,7 @@ describe("calls that no disk would do", () => {
     expect(() => file.syncSync()).toThrow(error("EBADF"));
   });
 
-  it("a folder is locked once", () => {
+  it("allows only one lock on a folder at a time", () => {
     const { fileSystem } = opened();
     const lock = fileSystem.lockSync("/d");
     expect(() => fileSystem.lockSync("/d/")).toThrow(error("ENGINE_LOCKED"));
@@ -57,7 +57,7 @@ describe("calls that no disk would do", () => {
     next.release();
   });
 
-  it("lists files and folders, and what is open outlives its name", () => {
+  it("lists files and folders, and keeps a removed file usable while it is open", () => {
     const { fileSystem, file, write } = opened();
     write("still");
     fileSystem.makeDirSync("/d/e/f");
@@ -71,8 +71,8 @@ describe("calls that no disk would do", () => {
   });
 });
 
-describe("a disk that is full", () => {
-  it("takes what fits, and more when there is room again", () => {
+describe("a full disk", () => {
+  it("writes as much as fits, and accepts more once space is freed", () => {
     const { disk, fileSystem, file, write, content } = opened();
     disk.capacityBytes = 10;
     write("123456");
@@ -90,8 +90,8 @@ describe("a disk that is full", () => {
   });
 });
 
-describe("a planned failure", () => {
-  it("meets the operation of its number, once, and a write in part", () => {
+describe("a scheduled failure", () => {
+  it("hits only the nth operation, and can leave a write partly done", () => {
     const { disk, file, write, content } = opened();
     disk.failAt(2, { code: "ENOSPC", writtenShare: 0.5 });
     write("one");
@@ -106,7 +106,7 @@ describe("a planned failure", () => {
     expect(file.readSync(byte, 0, 1, 0)).toBe(1);
   });
 
-  it("is forgotten with the process", () => {
+  it("is cancelled when the process is killed", () => {
     const { disk } = opened();
     disk.failAt(1);
     disk.crashAt(2);
@@ -116,8 +116,8 @@ describe("a planned failure", () => {
   });
 });
 
-describe("a crash", () => {
-  it("comes at the operation of its number, and nothing works from there on", async () => {
+describe("a scheduled crash", () => {
+  it("hits the nth operation, and fails every later one", async () => {
     const { disk, fileSystem, file, write, content } = opened();
     const before = disk.operations;
     disk.crashAt(3, 0.5);
@@ -128,14 +128,14 @@ describe("a crash", () => {
     expect(disk.hasCrashed).toBe(true);
     expect(() => file.sizeSync()).toThrow("the machine is off");
     expect(() => fileSystem.listSync("/d")).toThrow("the machine is off");
-    await expect(syncing, "what was begun").rejects.toThrow("the machine is off");
+    await expect(syncing, "a sync that was already running").rejects.toThrow("the machine is off");
     disk.kill();
     expect(disk.hasCrashed).toBe(false);
     expect(content()).toBe("onefo");
     expect(disk.mount().readFileSync("/d/a")).toEqual(bytes("onefo"));
   });
 
-  it("can be called off", () => {
+  it("can be cancelled", () => {
     const { disk, write } = opened();
     disk.crashAt(1);
     disk.crashAt(Number.POSITIVE_INFINITY);
@@ -144,7 +144,7 @@ describe("a crash", () => {
   });
 
   it.each(["open", "truncate", "sync", "rename", "remove", "syncDir", "makeDir"])(
-    "leaves a %s undone",
+    "prevents the %s that it interrupts",
     (kind) => {
       const { disk, fileSystem, file, write, content } = opened();
       write("one");
@@ -163,13 +163,13 @@ describe("a crash", () => {
       expect(content()).toBe("one");
       expect(disk.mount().listSync("/d")).toEqual(["a"]);
       disk.losePower();
-      expect(content(), "the sync was not done").toBe("");
+      expect(content(), "the write was never synced").toBe("");
     },
   );
 });
 
-describe("a sync that fails", () => {
-  it.each(["failing", "planned"])("is not made good by one that succeeds (%s)", async (how) => {
+describe("a failed sync", () => {
+  it.each(["failing", "planned"])("loses data even if a later sync succeeds (%s)", async (how) => {
     const { disk, file, write, content } = opened();
     write("old");
     file.syncSync();
@@ -180,12 +180,12 @@ describe("a sync that fails", () => {
     disk.syncMode = "honest";
     file.syncSync();
     await file.sync();
-    expect(content(), "the kernel still has it").toBe(`old${"lost".repeat(2000)}`);
+    expect(content(), "the page cache still has the data").toBe(`old${"lost".repeat(2000)}`);
     disk.losePower();
-    expect(content(), "the length came, the data did not").toBe(`old${"\0".repeat(8000)}`);
+    expect(content(), "the length survived, but not the data").toBe(`old${"\0".repeat(8000)}`);
   });
 
-  it("is made good for pages that are written again", () => {
+  it("does not affect pages that are rewritten and synced later", () => {
     const { disk, file, write, content } = opened();
     write("a".repeat(10_000));
     disk.syncMode = "failing";
@@ -199,7 +199,7 @@ describe("a sync that fails", () => {
     expect(content()).toBe(`${page}${written}${"\0".repeat(10_000 - 8192)}`);
   });
 
-  it("of a folder leaves its names where they were", () => {
+  it("of a folder does not make its renames durable", () => {
     const { disk, fileSystem } = opened();
     disk.syncMode = "failing";
     fileSystem.renameSync("/d/a", "/d/b");
@@ -209,8 +209,8 @@ describe("a sync that fails", () => {
   });
 });
 
-describe("a disk that lies", () => {
-  it("syncs without an error, and without effect", async () => {
+describe("a disk that ignores syncs", () => {
+  it("reports success, but makes nothing durable", async () => {
     const { disk, fileSystem, file, write, content } = opened();
     disk.syncMode = "lying";
     write("new");
@@ -223,8 +223,8 @@ describe("a disk that lies", () => {
   });
 });
 
-describe("rot", () => {
-  it("flips as many bits as it says, where it says, and nothing else", () => {
+describe("bit rot", () => {
+  it("flips exactly the bits that it reports", () => {
     const { disk, fileSystem, file, write } = opened();
     write("r".repeat(5000));
     file.syncSync();
@@ -239,21 +239,21 @@ describe("rot", () => {
     }
     expect(new Set(rotten.map(({ offset, bit }) => offset * 8 + bit)).size).toBe(40);
     expect(after).toEqual(expected);
-    expect(before, "what was handed out is as it was").toEqual(bytes("r".repeat(5000)));
+    expect(before, "a buffer returned earlier must not change").toEqual(bytes("r".repeat(5000)));
   });
 
-  it("is under what was written and not synced", () => {
+  it("affects the durable data, not unsynced writes on top of it", () => {
     const { disk, file, write, content } = opened();
     write("old");
     file.syncSync();
     write("new", 0);
-    expect(disk.rot(new Random(1), 24), "all of its bits").toHaveLength(24);
+    expect(disk.rot(new Random(1), 24), "every bit of the file").toHaveLength(24);
     expect(content()).toBe("new");
     disk.losePower();
     expect(disk.files().get("/d/a")).toEqual(bytes("old").map((byte) => ~byte));
   });
 
-  it("finds nothing on an empty disk, and in no other file than it may", () => {
+  it("flips nothing on an empty disk, or outside the given file", () => {
     const { disk, file, write } = opened();
     expect(disk.rot(new Random(1), 5)).toEqual([]);
     write("old");
@@ -262,8 +262,8 @@ describe("rot", () => {
   });
 });
 
-describe("a read that does not block", () => {
-  it("has the bytes of the moment in which it is done", async () => {
+describe("an asynchronous read", () => {
+  it("returns the file's contents at the time when it completes", async () => {
     const disk = new MemoryDisk(new Map([["/d/a", bytes("old")]]));
     let end = () => {};
     const fileSystem = disk.mount({

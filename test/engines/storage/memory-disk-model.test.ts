@@ -1,6 +1,6 @@
-// Goal: whatever is done to a MemoryDisk, it reads as it should, and a loss of power leaves one of
-// the states that it may. Method: random operations beside a model that works out, from whole
-// copies, what these states are.
+// Goal: after any sequence of operations, a MemoryDisk reads back what was written, and a power
+// loss leaves one of the allowed states. Method: random operations on both the disk and a reference
+// model (disk-model.ts) that computes the allowed states.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -9,7 +9,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { DiskModel } from "./disk-model.ts";
 
-describe("a disk beside a model of it", () => {
+describe("a MemoryDisk, compared with its model,", () => {
   const NAMES = ["/d/a", "/d/b", "/d/c"];
   const name = fc.constantFrom(...NAMES);
   const position = fc.oneof(fc.nat(12_000), fc.constantFrom(0, 511, 512, 4095, 4096, 4097));
@@ -26,7 +26,7 @@ describe("a disk beside a model of it", () => {
     { weight: 2, arbitrary: fc.tuple(fc.constant("losePower"), name, fc.nat(999), fc.nat(3)) },
   );
 
-  it("reads what was written, and is left in a state that is allowed", () => {
+  it("reads back what was written, and a power loss leaves an allowed state", () => {
     const runs = process.env.RINGBENCH_NIGHTLY === "1" ? 20_000 : 1500;
     fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
@@ -42,11 +42,11 @@ describe("a disk beside a model of it", () => {
   });
 });
 
-/** A disk and its model, on which the same is done. */
+/** Applies each operation to both a disk and its model. */
 class Pair {
   readonly #disk = new MemoryDisk();
   readonly #model = new DiskModel();
-  /** Syncs that did not end, on the disk and in the model. */
+  /** The functions that complete each pending sync, on the disk and in the model. */
   #begun: { readonly disk: () => void; readonly model: () => void }[] = [];
   #fileSystem = this.#mount();
 
@@ -86,14 +86,14 @@ class Pair {
   #change(kind: string, name: string, file: File, a: number, b: number, letter: number): void {
     if (kind === "beginSync") {
       const model = this.#model.beginSync(name);
-      // The disk hands its end to `settle`, which puts it behind the model's.
+      // The disk passes its completion callback to `settle` (see `#mount`), which fills it in here.
       this.#begun.push({ disk: () => {}, model });
       file.sync();
     } else if (kind === "truncate") {
       file.truncateSync(a);
       this.#model.truncate(name, a);
     } else {
-      // Appends begin at the end, or a byte or two before it.
+      // An append starts at the end of the file, or one or two bytes before it.
       const at = kind === "append" ? Math.max(0, file.sizeSync() - a) : a;
       const content = new Uint8Array(b).fill(letter);
       file.writeSync(content, 0, b, at);
@@ -121,7 +121,10 @@ class Pair {
     this.#model.adopt(left);
   }
 
-  /** Read as a process does: `files` of the disk would have it copy before the next write. */
+  /**
+   * Reads all files through the file system. `MemoryDisk.files` would force a copy before the next
+   * write, which would change the behaviour under test.
+   */
   #files(): Map<string, Uint8Array> {
     const names = this.#fileSystem.listSync("/d").map((name) => `/d/${name}`);
     return new Map(names.map((name) => [name, this.#fileSystem.readFileSync(name)]));

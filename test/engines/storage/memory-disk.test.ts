@@ -1,5 +1,5 @@
-// Goal: a MemoryDisk keeps what it must, and loses what it may, by each way in which a process can
-// end. Method: each rule by itself, over many seeds.
+// Goal: for each way in which a process can end, a MemoryDisk keeps durable data and can lose any
+// other data. Method: one test for each rule, over many seeds.
 
 import { describe, expect, it } from "vitest";
 import type { File, FileSystem } from "../../../engines/storage/filesystem.ts";
@@ -9,7 +9,7 @@ import { bytes, text } from "../support/stores.ts";
 
 const SEEDS = 300;
 
-/** A file that is on the device with its name. */
+/** Creates a file whose contents and directory entry are both durable. */
 function putDurably(fileSystem: FileSystem, name: string, content: string): File {
   fileSystem.makeDirSync("/d");
   const file = fileSystem.openSync(name, "write");
@@ -29,7 +29,7 @@ function read(disk: MemoryDisk, name: string): string | undefined {
   return text(disk.files().get(name));
 }
 
-/** What is left of `name`, by how often, over many losses of power after the same `run`. */
+/** Calls `run` and cuts power, for many seeds. Counts how often each content of `name` survives. */
 function outcomes(name: string, run: (fileSystem: FileSystem, disk: MemoryDisk) => void) {
   const found = new Map<string | undefined, number>();
   for (let seed = 0; seed < SEEDS; seed++) {
@@ -42,12 +42,12 @@ function outcomes(name: string, run: (fileSystem: FileSystem, disk: MemoryDisk) 
   return found;
 }
 
-describe("the end of a process", () => {
+describe("ending the process", () => {
   it.each<[string, (disk: MemoryDisk) => void]>([
     ["kill", (disk) => disk.kill()],
     ["losePower", (disk) => disk.losePower()],
     ["wipe", (disk) => disk.wipe()],
-  ])("%s: nothing works any more, and what was begun never ends", async (_, end) => {
+  ])("by %s fails later calls, and pending ones never settle", async (_, end) => {
     const disk = new MemoryDisk();
     const begun: (() => void)[] = [];
     const fileSystem = disk.mount({ settle: (_kind, _bytes, done) => begun.push(done) });
@@ -92,13 +92,13 @@ describe("the end of a process", () => {
     expect(() => again.lockSync("/d")).toThrow("in use");
   });
 
-  it("one process at a time has the disk", () => {
+  it("is required before the disk can be mounted again", () => {
     const disk = new MemoryDisk();
     disk.mount();
     expect(() => disk.mount()).toThrow("I1");
   });
 
-  it("a kill keeps what was written, which a later loss of power may take", () => {
+  it("by a kill keeps unsynced writes, which a later power loss may drop", () => {
     const disk = new MemoryDisk();
     append(putDurably(disk.mount(), "/d/a", "old"), "+new");
     disk.kill();
@@ -108,7 +108,7 @@ describe("the end of a process", () => {
     expect(read(disk, "/d/a")).toBe("old");
   });
 
-  it("a wiped disk is empty, its folders included", () => {
+  it("by a wipe removes all files and folders", () => {
     const disk = new MemoryDisk();
     putDurably(disk.mount(), "/d/a", "old");
     disk.wipe();
@@ -117,8 +117,8 @@ describe("the end of a process", () => {
   });
 });
 
-describe("a loss of power", () => {
-  it("keeps what was synced when the sync began, and no more for sure", async () => {
+describe("a power loss", () => {
+  it("is only guaranteed to keep data written before a completed sync began", async () => {
     const disk = new MemoryDisk();
     let end = () => {};
     const settle = (_kind: string, count: number, done: () => void) => {
@@ -135,7 +135,7 @@ describe("a loss of power", () => {
     expect(read(disk, "/d/a")).toBe("old+one");
   });
 
-  it("keeps nothing of a sync that did not end, or all, or some", () => {
+  it("may keep the contents from before, at or after the start of a pending sync", () => {
     const found = outcomes("/d/a", (fileSystem) => {
       const file = putDurably(fileSystem, "/d/a", "old");
       file.writeSync(bytes("one"), 0, 3, 0);
@@ -145,7 +145,7 @@ describe("a loss of power", () => {
     expect([...found.keys()].sort()).toEqual(["old", "one", "two"]);
   });
 
-  it("leaves sectors in any order, zeros where the length came first, and rests of others", () => {
+  it("may keep any subset of sectors, with zeros or a removed file's data in the gaps", () => {
     const sector = (letter: string) => letter.repeat(512);
     const found = outcomes("/d/a", (fileSystem) => {
       putDurably(fileSystem, "/d/gone", sector("g").repeat(4));
@@ -158,13 +158,13 @@ describe("a loss of power", () => {
     );
     const holes = [...short].map((content) => content?.replaceAll("\0", "-"));
     for (const expected of ["a", "ab", "abcd", "a-c", "a--d", "ab-d", "a---", "abc"]) {
-      expect(holes, "states in which it is left").toContain(expected);
+      expect(holes, "states that must occur").toContain(expected);
     }
     for (const content of holes) expect(content).toMatch(/^a[bg-]?[cg-]?[dg-]?$/);
     expect(holes.some((content) => content?.includes("g"))).toBe(true);
   });
 
-  it("keeps a file that was synced only if its name was", () => {
+  it("may lose a synced file if its folder was not synced", () => {
     const found = outcomes("/d/a", (fileSystem) => {
       fileSystem.makeDirSync("/d");
       fileSystem.syncDirSync("/");
@@ -182,19 +182,22 @@ describe("a loss of power", () => {
     [["/d", "/"], false],
     [["/", "/d", "/d/e"], true],
     [[], false],
-  ])("keeps a file in new folders for sure if all were synced: after %j %s", (synced, isSafe) => {
-    const run = (fileSystem: FileSystem) => {
-      fileSystem.makeDirSync("/d/e");
-      const file = fileSystem.openSync("/d/e/a", "create");
-      append(file, "new");
-      file.syncSync();
-      for (const dir of synced) fileSystem.syncDirSync(dir);
-    };
-    const expected = isSafe ? ["new"] : ["new", undefined];
-    expect([...outcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
-  });
+  ])(
+    "always keeps a file only if all its new folders were synced: %j gives %s",
+    (synced, isSafe) => {
+      const run = (fileSystem: FileSystem) => {
+        fileSystem.makeDirSync("/d/e");
+        const file = fileSystem.openSync("/d/e/a", "create");
+        append(file, "new");
+        file.syncSync();
+        for (const dir of synced) fileSystem.syncDirSync(dir);
+      };
+      const expected = isSafe ? ["new"] : ["new", undefined];
+      expect([...outcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
+    },
+  );
 
-  it("takes a folder with all that is in it, and it can be made again", () => {
+  it("can drop a folder with all its contents, and the folder can be recreated", () => {
     const disk = new MemoryDisk(new Map([["/kept/a", bytes("old")]]));
     const before = disk.mount();
     putDurably(before, "/d/a", "old");
@@ -210,13 +213,16 @@ describe("a loss of power", () => {
     expect(after.existsSync("/d/e")).toBe(false);
     expect([...disk.files().keys()]).toEqual(["/kept/a", "/d/a"]);
     after.makeDirSync("/d/e/f");
-    expect(after.listSync("/d/e/f"), "what was in it is not there again").toEqual([]);
+    expect(after.listSync("/d/e/f"), "the old contents must not reappear").toEqual([]);
     for (const dir of ["/d", "/d/e", "/d/e/f"]) after.syncDirSync(dir);
     disk.losePower();
-    expect([...disk.files().keys()], "nor later").toEqual(["/kept/a", "/d/a"]);
+    expect([...disk.files().keys()], "they must not reappear later either").toEqual([
+      "/kept/a",
+      "/d/a",
+    ]);
   });
 
-  it("replaces a file as a whole or not at all", () => {
+  it("leaves either the old or the new file after a rename", () => {
     const run = (fileSystem: FileSystem) => {
       putDurably(fileSystem, "/d/a", "old");
       const file = fileSystem.openSync("/d/a.tmp", "create");
@@ -233,7 +239,7 @@ describe("a loss of power", () => {
     expect([...outcomes("/d/a", synced).keys()]).toEqual(["new"]);
   });
 
-  it("may bring a removed file back until its folder was synced", () => {
+  it("may restore a removed file until its folder is synced", () => {
     const run = (fileSystem: FileSystem) => {
       putDurably(fileSystem, "/d/a", "old");
       fileSystem.removeSync("/d/a");
@@ -246,14 +252,14 @@ describe("a loss of power", () => {
     expect([...outcomes("/d/a", synced).keys()]).toEqual([undefined]);
   });
 
-  it("may undo a truncation, and then the bytes are there again", () => {
+  it("may undo an unsynced truncation", () => {
     const found = outcomes("/d/a", (fileSystem) => {
       putDurably(fileSystem, "/d/a", "x".repeat(2000)).truncateSync(0);
     });
     expect([...found.keys()].sort()).toEqual(["", "x".repeat(2000)]);
   });
 
-  it("gives the same for the same seed", () => {
+  it("has the same outcome for the same seed", () => {
     const run = (fileSystem: FileSystem) => {
       const file = putDurably(fileSystem, "/d/a", "old");
       append(file, "z".repeat(10_000));

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { inTempDir } from "../support/stores.ts";
 
 test.each(["engines/public", "engines/conformance/suite", "engines/level/level"])(
-  "a Node without SQLite that imports %s is told which one is needed",
+  "importing %s on a Node without SQLite reports the required version",
   (entry) => {
     const old = `import module from "node:module";
       const { isBuiltin } = module;
@@ -12,23 +12,28 @@ test.each(["engines/public", "engines/conformance/suite", "engines/level/level"]
     const preload = `data:text/javascript,${encodeURIComponent(old)}`;
     const print = "({ code, message }) => console.log(code, message)";
     const program = `await import("./${entry}.ts").catch(${print})`;
-    const words = ["--import", preload, "--input-type=module", "-e", program];
-    const { stdout } = spawnSync(process.execPath, words, { encoding: "utf8" });
+    const nodeArgs = ["--import", preload, "--input-type=module", "-e", program];
+    const { stdout } = spawnSync(process.execPath, nodeArgs, { encoding: "utf8" });
     const [said, cure] = stdout.trim().split("; ");
     expect(said).toBe(
-      `ENGINE_UNAVAILABLE ringbench needs Node 24 or newer, and this is ${process.versions.node}`,
+      `ENGINE_UNAVAILABLE ringbench requires Node 24 or newer, found ${process.versions.node}`,
     );
-    expect(cure).toBe("install one, put it on the PATH, or use `npx node` if your project has one");
+    expect(cure).toBe(
+      "install a newer version and put it on the PATH, or use `npx " +
+        "node` if your project includes one",
+    );
   },
 );
 
-test.each(["hashlog", "lsm", "memory", "sqlite"])("only sqlite loads SQLite: %s", (name) =>
-  inTempDir(async (dir) => {
-    const program = `import { openEngine } from "./engines/public.ts";
+test.each(["hashlog", "lsm", "memory", "sqlite"])(
+  "only the sqlite engine loads node:sqlite: %s",
+  (name) =>
+    inTempDir(async (dir) => {
+      const program = `import { openEngine } from "./engines/public.ts";
       await (await openEngine("${name}", { dir: ${JSON.stringify(dir)} })).close();
       console.log(process.moduleLoadList.includes("NativeModule sqlite"));`;
-    const args = ["--input-type=module", "-e", program];
-    const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
-    expect(stdout.trim()).toBe(String(name === "sqlite"));
-  }),
+      const args = ["--input-type=module", "-e", program];
+      const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
+      expect(stdout.trim()).toBe(String(name === "sqlite"));
+    }),
 );

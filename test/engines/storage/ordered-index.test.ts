@@ -1,11 +1,14 @@
-// The order agrees with a sorted array, built at once or key by key, forwards and backwards.
+// Goal: OrderedIndex matches a sorted array in both directions, whether keys are bulk-loaded or
+// inserted one at a time.
 
 import { describe, expect, it } from "vitest";
 import { KeyIndex } from "../../../engines/storage/key-index.ts";
 import { OrderedIndex } from "../../../engines/storage/ordered-index.ts";
 import { seeded } from "../support/stores.ts";
 
-/** Keys with long common prefixes, prefixes of each other, and 0xFF bytes. */
+/**
+ * Creates keys that have long common prefixes, are prefixes of each other, and contain 0xFF bytes.
+ */
 function randomKey(random: (below: number) => number): Uint8Array {
   const length = random(14);
   return Uint8Array.from({ length }, (_, i) =>

@@ -1,4 +1,4 @@
-// The overlay behaves like a real file system, and leaves the one under it as it was.
+// Goal: the overlay behaves like a real file system, and never modifies the base file system.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -19,7 +19,7 @@ afterAll(() => {
 
 const NAMES = ["a", "b", "c", "d", "e"];
 
-/** A folder with files of some pages; the same for the same seed. */
+/** Creates a folder with files of a few pages each. The seed determines their contents. */
 function makeFolder(dir: string, seed: number): void {
   const random = seeded(seed);
   fs.mkdirSync(dir);
@@ -38,12 +38,12 @@ function listing(dir: string): string[] {
   });
 }
 
-/** One random operation; what it answers, errors by their code. */
+/** Runs one random operation, and returns its result or its error code. */
 function step(fileSystem: FileSystem, dir: string, random: (below: number) => number): string {
   const at = (name: string) => path.join(dir, name);
   const one = at(NAMES[random(NAMES.length)]!);
   const other = at(NAMES[random(NAMES.length)]!);
-  // Files of the base are removed and renamed seldom, so that they live long enough to be changed.
+  // Remove and rename rarely, so that the base files exist long enough to be modified.
   const kind = random(12) === 0 ? random(2) : 2 + random(6);
   const position = random(24_000);
   const bytes = new Uint8Array(random(9000)).fill(random(256));
@@ -74,10 +74,10 @@ function step(fileSystem: FileSystem, dir: string, random: (below: number) => nu
   }
 }
 
-// Many short runs: after some 200 steps nothing of the base is left to be got wrong.
+// Use many short runs: after about 200 steps, no data of the base files is left to test.
 const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
 
-test.each(SEEDS)("random operations answer as on a disk, seed %i", (seed) => {
+test.each(SEEDS)("random operations give the same results as on a disk, seed %i", (seed) => {
   const real = path.join(root, `real-${seed}`);
   const under = path.join(root, `under-${seed}`);
   makeFolder(real, seed);
@@ -94,7 +94,7 @@ test.each(SEEDS)("random operations answer as on a disk, seed %i", (seed) => {
   expect(listing(under)).toEqual(before);
 });
 
-test("changes are told as what they would do to the folder", async () => {
+test("listChanges reports what the changes would do to the folder", async () => {
   const dir = path.join(root, "changes");
   makeFolder(dir, 9);
   const size = (name: string) => fs.statSync(path.join(dir, name)).size;
@@ -120,7 +120,7 @@ test("changes are told as what they would do to the folder", async () => {
   overlay.close();
 });
 
-test("what is read from the base is told, and a lock file is never made", () => {
+test("reads of base files are reported, and no lock file is created", () => {
   const dir = path.join(root, "reads");
   makeFolder(dir, 5);
   const reads: string[] = [];

@@ -1,4 +1,5 @@
-// Records verify where they were written, and nowhere else; the checksum is XXH32.
+// Goal: a record verifies only in the file and at the offset where it was written, and its checksum
+// is XXH32.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -20,7 +21,7 @@ import {
 const xxhash = await createXxhash();
 
 describe("checksumWords", () => {
-  it("is XXH32 on both sides of the switch to WebAssembly", () => {
+  it("equals XXH32 below and above the size at which WebAssembly takes over", () => {
     const words = new Uint32Array(600);
     for (let i = 0; i < words.length; i++) words[i] = Math.imul(i + 1, 0x9e3779b1);
     for (const count of [0, 1, 3, 4, 5, 7, 8, 33, 191, 192, 193, 500]) {
@@ -35,7 +36,7 @@ describe("checksumWords", () => {
 describe("record", () => {
   const anyBytes = fc.uint8Array({ maxLength: 700 });
 
-  it("comes back as it was written, in a buffer that held other bytes before", () => {
+  it("round-trips, even in a buffer that held other data", () => {
     fc.assert(
       fc.property(anyBytes, anyBytes, fc.maxSafeNat(), fc.nat(5000), (key, value, sequence, id) => {
         const buffer = createRecordBuffer(4096);
@@ -52,7 +53,7 @@ describe("record", () => {
     );
   });
 
-  it("does not verify in another file, at another offset, or with any bit flipped", () => {
+  it("fails verification in another file, at another offset, or with any bit flipped", () => {
     const buffer = createRecordBuffer(256);
     const key = new Uint8Array([1, 2, 3]);
     const value = new Uint8Array([4, 5, 6, 7, 8, 9]);

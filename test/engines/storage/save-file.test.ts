@@ -1,4 +1,4 @@
-// Files of users are replaced whole or not at all, whichever step fails.
+// Goal: a user's file is replaced atomically, whichever step fails.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -37,7 +37,7 @@ describe("a failure", () => {
     rename: ["renameSync", "EDQUOT", "ENGINE_NO_SPACE"],
   } as const;
   for (const [step, [call, cause, code]] of Object.entries(steps)) {
-    test(`of ${step} leaves the old content and nothing else, and says what to do`, () => {
+    test(`of ${step} keeps the old content, leaves no temp file, and gives advice`, () => {
       fs.writeFileSync(file, "old");
       const real = fs[call] as (...given: unknown[]) => unknown;
       vi.spyOn(fs, call).mockImplementation((...given: unknown[]) => {
@@ -59,14 +59,14 @@ describe("a failure", () => {
     });
   }
 
-  test("to sync the folder is none, since some file systems cannot", () => {
+  test("to sync the folder is ignored, since some file systems do not support it", () => {
     vi.spyOn(nodeFileSystem, "syncDirSync").mockImplementation(failing("EINVAL"));
     saveFile(file, "new");
     expect(fs.readFileSync(file, "utf8")).toBe("new");
   });
 });
 
-test("what is there already is not written, even where that is forbidden", () => {
+test("unchanged content is not rewritten, so saving succeeds even if writing would fail", () => {
   fs.writeFileSync(file, "größer");
   const { ino, mtimeMs } = fs.statSync(file);
   vi.spyOn(fs, "renameSync").mockImplementation(failing("EIO"));
@@ -76,9 +76,9 @@ test("what is there already is not written, even where that is forbidden", () =>
 });
 
 test.each([
-  ["a folder that takes no other files", "openSync", "EACCES"],
-  ["a mount of the file alone", "renameSync", "EBUSY"],
-] as const)("%s has it written in place", (_, call, code) => {
+  ["a folder in which no file can be created", "openSync", "EACCES"],
+  ["a bind mount of the file", "renameSync", "EBUSY"],
+] as const)("the file is written in place for %s", (_, call, code) => {
   fs.writeFileSync(file, "old and longer");
   const real = fs[call] as (...given: unknown[]) => unknown;
   vi.spyOn(fs, call).mockImplementation((...given: unknown[]) => {
@@ -90,7 +90,7 @@ test.each([
   expect(fs.readdirSync(dir)).toEqual(["result.json"]);
 });
 
-test("rights stay, or are those that are asked for", () => {
+test("permissions are preserved, or set to the requested mode", () => {
   fs.writeFileSync(file, "old");
   fs.chmodSync(file, 0o664);
   saveFile(file, "new");
@@ -98,12 +98,12 @@ test("rights stay, or are those that are asked for", () => {
   const plain = path.join(dir, "plain");
   fs.writeFileSync(plain, "");
   saveFile(path.join(dir, "new"), "new");
-  expect(modeOf(path.join(dir, "new")), "as of any new file").toBe(modeOf(plain));
+  expect(modeOf(path.join(dir, "new")), "the default mode of a new file").toBe(modeOf(plain));
   saveFile(path.join(dir, "key.pem"), "secret", 0o600);
   expect(modeOf(path.join(dir, "key.pem"))).toBe(0o600);
 });
 
-test("a link stays, and its file changes, be it there or not", () => {
+test("a symlink is kept, and its target is created or replaced", () => {
   fs.mkdirSync(path.join(dir, "kept"));
   fs.symlinkSync("kept/first", file);
   for (const text of ["one", "two"]) {
@@ -114,7 +114,7 @@ test("a link stays, and its file changes, be it there or not", () => {
   expect(fs.readdirSync(path.join(dir, "kept"))).toEqual(["first"]);
 });
 
-test("what can be made again is replaced whole, and waits for no device", () => {
+test("saveDerivedFile replaces a file atomically, without syncing", () => {
   const syncs = [vi.spyOn(fs, "fsyncSync"), vi.spyOn(fs, "fdatasyncSync")];
   for (const text of ["one", "two"]) saveDerivedFile(file, text);
   expect(syncs.map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
@@ -127,7 +127,7 @@ test("what can be made again is replaced whole, and waits for no device", () => 
   expect(fs.readFileSync(file, "utf8")).toBe("four");
 });
 
-test("half of a new file that can be made again does not stay", () => {
+test("saveDerivedFile removes a partly written new file", () => {
   const real = fs.writeFileSync;
   vi.spyOn(fs, "writeFileSync").mockImplementation((to) => {
     real(to, "ha");
@@ -137,21 +137,23 @@ test("half of a new file that can be made again does not stay", () => {
   expect(fs.readdirSync(dir)).toEqual([]);
 });
 
-test("the longest name that a file can have", () => {
+test("a file with a name of almost the maximum length can be saved", () => {
   const long = path.join(dir, "é".repeat(127));
   for (const text of ["one", "two"]) saveFile(long, text);
   expect(fs.readFileSync(long, "utf8")).toBe("two");
   expect(fs.readdirSync(dir)).toHaveLength(1);
 });
 
-test("pipes and redirected output get the text", () => {
+test("saving to /dev/stdout works with a pipe and with redirected output", () => {
   const module = JSON.stringify(path.resolve("engines/storage/save-file.ts"));
-  const program = `import { saveFile } from ${module}; saveFile("/dev/stdout", "figures");`;
+  const program = `import { saveFile } from ${module}; saveFile("/dev/stdout", "results");`;
   const run = (script: string) => {
     const words = ["-c", script, "sh", process.execPath, "--input-type=module", "--eval", program];
     return execFileSync("sh", words, { cwd: dir, encoding: "utf8" });
   };
-  expect(run('"$@" | cat')).toBe("figures");
+  expect(run('"$@" | cat')).toBe("results");
   run('{ "$@"; printf " and more"; } >> result.json');
-  expect(fs.readFileSync(file, "utf8"), "still the file of the shell").toBe("figures and more");
+  expect(fs.readFileSync(file, "utf8"), "the shell's file was not replaced").toBe(
+    "results and more",
+  );
 });

@@ -1,25 +1,28 @@
-// The order of sorted ids, against comparisons alone.
+// Goal: `sortIdsByKey` gives the same order as a plain comparison sort.
 
 import { expect, test } from "vitest";
 import { compareKeys, type KeySource } from "../../../engines/storage/keys.ts";
 import { sortIdsByKey } from "../../../engines/storage/sort-keys.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** More than are sorted by comparisons alone. */
+/** Enough keys that `sortIdsByKey` does not fall back to a comparison sort. */
 const COUNT = 7000;
 
 const SHAPES: Readonly<Record<string, (random: Random) => string>> = {
-  "numbers behind a common prefix": (random) => `/tenants/17/${random.nextBelow(5000)}`,
-  "numbers behind zeros": (random) => String(random.nextBelow(9000)).padStart(24, "0"),
-  "two prefixes": (random) => `${"ab"[random.nextBelow(2)]!.repeat(20)}${random.nextBelow(9000)}`,
-  "zeros of different lengths": (random) => "\0".repeat(random.nextBelow(40)),
-  "one key and few others": (random) =>
+  "numbers with a common prefix": (random) => `/tenants/17/${random.nextBelow(5000)}`,
+  "zero-padded numbers": (random) => String(random.nextBelow(9000)).padStart(24, "0"),
+  "keys with one of two long prefixes": (random) =>
+    `${"ab"[random.nextBelow(2)]!.repeat(20)}${random.nextBelow(9000)}`,
+  "runs of zero bytes of different lengths": (random) => "\0".repeat(random.nextBelow(40)),
+  "one frequent key and a few rare ones": (random) =>
     random.nextBelow(100) > 0 ? "often" : `${random.nextBelow(99)}`,
-  "keys that part eight bytes after each other": (random) =>
+  "keys that diverge at multiples of eight bytes": (random) =>
     `${"a".repeat(8 * random.nextBelow(36))}b`.padEnd(290, "a"),
-  "high bytes": (random) => `${"é€\u{1f600}z"[random.nextBelow(5)]}${random.nextBelow(2 ** 40)}`,
-  "one key": () => "always",
-  "the empty key and bytes": (random) => random.nextBelow(256).toString(2).replaceAll("0", "\0"),
+  "keys with non-ASCII bytes": (random) =>
+    `${"é€\u{1f600}z"[random.nextBelow(5)]}${random.nextBelow(2 ** 40)}`,
+  "identical keys": () => "always",
+  "short keys that contain zero bytes": (random) =>
+    random.nextBelow(256).toString(2).replaceAll("0", "\0"),
 };
 
 test.each(Object.entries(SHAPES))("sorts %s", (_name, keyOf) => {

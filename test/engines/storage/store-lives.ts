@@ -1,8 +1,9 @@
-// A store on a MemoryDisk over several lives of its process, each of which ends in some way, and
-// what has to be there in the next one.
+// Runs a store on a MemoryDisk through crash cycles. Each cycle opens the store, checks its
+// contents, writes, and ends with a kill or a power loss.
 //
-// A store has had a row of states, one after each write. What is found after an end must be one of
-// them, and not before what was promised: what was acknowledged at a level that outlives that end.
+// The model is the sequence of the store's states, one after each write. The contents found after a
+// crash must equal one of these states, and must include every guaranteed write: one that was
+// acknowledged at a durability level that survives that kind of crash.
 
 import { expect } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -17,7 +18,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 const KEYS = 12;
 const VALUE_BYTES_MAX = 3000;
 const WRITES_MAX = 70;
-/** Longer than any work of these stores takes. */
+/** More microtask ticks than any operation of these stores needs. */
 const TURNS_MAX = 200_000;
 
 type State = ReadonlyMap<string, string>;
@@ -27,19 +28,19 @@ export interface LivesOptions {
   readonly module: EngineModule;
   readonly durability: Durability;
   readonly random: Random;
-  /** Begins every message. */
+  /** The prefix of every failure message. */
   readonly what: string;
-  /** Breaks what the engine relies on. */
+  /** Breaks a guarantee that the engine relies on, to test the checks themselves. */
   readonly sabotage?: (fileSystem: FileSystem, disk: MemoryDisk) => FileSystem;
 }
 
-/** What happened, so that a test can see that something did. */
+/** Event counts, so that a test can assert that the cycles were not trivial. */
 export interface Tally {
   lives: number;
   crashes: number;
-  /** Ends at which writes were lost that were not promised. */
+  /** Crashes that lost writes that were not guaranteed. */
   losses: number;
-  /** Ends in which the store came back unlike promised, and said so: beyond what it promises. */
+  /** Crashes after which the store reported corruption, at a durability level that allows it. */
   refusals: number;
 }
 
@@ -48,14 +49,14 @@ export class StoreLives {
   readonly #random: Random;
   readonly #disk = new MemoryDisk();
   #states: State[] = [new Map()];
-  /** The last state that has to be there after a kill, and after a loss of power. */
+  /** For each kind of crash, the index of the oldest state that the store may recover to. */
   #promised: Record<End, number> = { kill: 0, "power loss": 0 };
-  /** The worst end since the store was last found as promised. */
+  /** The most severe kind of crash since the store last passed its check. */
   #worstEnd: End = "kill";
-  /** Syncs and reads that are under way. */
+  /** The completion callbacks of pending syncs and reads. */
   #begun: (() => void)[] = [];
   #isOver = false;
-  /** Syncs failed in this life. */
+  /** Whether syncs were made to fail in this cycle. */
   #isFailing = false;
   readonly tally: Tally = { lives: 0, crashes: 0, losses: 0, refusals: 0 };
 
@@ -64,7 +65,7 @@ export class StoreLives {
     this.#random = options.random;
   }
 
-  /** One life: opens, finds what was promised, writes, and dies. */
+  /** Runs one cycle: opens the store, checks its contents, writes, and crashes. */
   async live(): Promise<void> {
     this.tally.lives++;
     const engine = await this.#check();
@@ -75,7 +76,7 @@ export class StoreLives {
     this.#end();
   }
 
-  /** The last life: nothing goes wrong in it. */
+  /** Runs a final cycle without faults. */
   async finish(): Promise<void> {
     const engine = await this.#open(this.#mount());
     this.#expectPromised(await this.#drive(contents(engine), "contents"));
@@ -83,7 +84,7 @@ export class StoreLives {
     this.#disk.kill();
   }
 
-  /** The open engine, with what has to be there; undefined when the process died over it. */
+  /** Opens and checks the store. Returns undefined if that crashed, or failed in an allowed way. */
   async #check(): Promise<Engine | undefined> {
     if (this.#random.nextBelow(3) === 0) this.#planCrash();
     let engine: Engine | undefined;
@@ -98,7 +99,7 @@ export class StoreLives {
       this.#isOver = true;
       return undefined;
     }
-    // Some lives end here, so that what was recovered is recovered again.
+    // End some cycles here, so that a freshly recovered store is recovered again.
     if (this.#random.nextBelow(4) === 0) this.#isOver = true;
     else if (!this.#isOver && this.#random.nextBelow(2) === 0) this.#planCrash();
     return engine;
@@ -127,7 +128,8 @@ export class StoreLives {
     for (let burst = 0; burst < bursts && !this.#isOver; burst++) {
       const count = 1 + this.#random.nextBelow(WRITES_MAX / 10);
       for (let i = 0; i < count && !this.#isOver; i++) this.#writeOne(engine);
-      // Writers that wait, and those that do not; syncs that end, and those that run on.
+      // Wait a random number of ticks, so that some writes and syncs complete and others stay
+      // pending.
       for (let turns = this.#random.nextBelow(40); turns > 0; turns--) await this.#turn();
       if (this.#isOver || this.#disk.hasCrashed) break;
       if (this.#random.nextBelow(12) === 0) await this.#flush(engine);
@@ -191,12 +193,14 @@ export class StoreLives {
 
   async #close(engine: Engine): Promise<void> {
     const index = this.#states.length - 1;
-    // The close promises nothing of writes that were refused meanwhile.
+    // Closing guarantees nothing about writes that failed in the meantime.
     const isClosed = await this.#attempt(engine.close(), "close");
     if (isClosed && !this.#isOver && !this.#disk.hasCrashed) this.#acknowledge(index);
   }
 
-  /** Whether it was done; a failure must be the machine's. */
+  /**
+   * Returns whether the work succeeded. A failure must be an EngineError, or be caused by a crash.
+   */
   async #attempt(work: Promise<unknown>, what: string): Promise<boolean> {
     try {
       await this.#drive(work, what);
@@ -207,14 +211,17 @@ export class StoreLives {
     }
   }
 
-  /** A write failed: the engine takes no more, and nobody knows what became of it. */
+  /**
+   * Handles a failed write: the engine accepts no more writes, and the outcome of this one is
+   * unknown.
+   */
   readonly #stop = (error: unknown): void => {
     this.#isOver = true;
     const isDue = error instanceof EngineError || this.#disk.hasCrashed;
     if (!isDue) throw new Error(`${this.#options.what}: ${error}`, { cause: error });
   };
 
-  /** What a dead process hears is of no interest. */
+  /** Wraps a callback so that it is ignored once the current cycle has ended. */
   #whileAlive<T>(run: (value: T) => void): (value: T) => void {
     const begun = this.#begun;
     return (value) => {
@@ -226,8 +233,9 @@ export class StoreLives {
     if (this.#disk.hasCrashed) this.tally.crashes++;
     this.#begun = [];
     this.#disk.syncMode = "honest";
-    // What a failed sync left in the kernel alone, no process after this one can tell from what is
-    // on the device: the machine has to be started anew.
+    // After a failed sync, data may exist only in the page cache, and a later process cannot
+    // distinguish it from durable data. The machine must be restarted, so the cycle ends in a power
+    // loss.
     const end = (this.#isFailing ? 2 : 0) + this.#random.nextBelow(this.#isFailing ? 2 : 4);
     this.#isFailing = false;
     if (end >= 2) this.#worstEnd = "power loss";
@@ -238,24 +246,26 @@ export class StoreLives {
   #expectPromised(found: State): void {
     const { what } = this.#options;
     const index = this.#states.findLastIndex((state) => isSame(state, found));
-    const life = `${what}, life ${this.tally.lives}, after a ${this.#worstEnd}`;
+    const life = `${what}, cycle ${this.tally.lives}, after a ${this.#worstEnd}`;
     expect(index, `${life}: not a state that the store had`).toBeGreaterThanOrEqual(0);
     const promised = this.#promised[this.#worstEnd];
-    expect(index, `${life}: what was promised is gone`).toBeGreaterThanOrEqual(promised);
+    expect(index, `${life}: a guaranteed write was lost`).toBeGreaterThanOrEqual(promised);
     if (index < this.#states.length - 1) this.tally.losses++;
     this.#states.length = index + 1;
     this.#worstEnd = "kill";
-    // What the kernel has now, it has after a kill.
+    // The recovered state is in the page cache, so it survives a kill.
     this.#promised = { kill: index, "power loss": Math.min(index, this.#promised["power loss"]) };
   }
 
-  /** Accepts that the store says it is damaged, where the level promises no more. */
+  /**
+   * Accepts a corruption error only after a power loss at `memory` or `os`, and resets the store.
+   */
   #expectRefusal(error: unknown): void {
     const { durability, what } = this.#options;
     const isBeyond = durability === "memory" || durability === "os";
     const isRefusal = error instanceof EngineError && error.code === "ENGINE_CORRUPTION";
     if (!isRefusal || !isBeyond || this.#worstEnd !== "power loss") {
-      throw new Error(`${what}, life ${this.tally.lives}: ${error}`, { cause: error });
+      throw new Error(`${what}, cycle ${this.tally.lives}: ${error}`, { cause: error });
     }
     this.tally.refusals++;
     this.#disk.wipe();
@@ -264,7 +274,7 @@ export class StoreLives {
     this.#worstEnd = "kill";
   }
 
-  /** Its value, while what it waits for ends in any order. */
+  /** Awaits the work while completing pending syncs and reads in random order. */
   async #drive<T>(work: T | Promise<T>, what: string): Promise<T> {
     if (!(work instanceof Promise)) return work;
     let isSettled = false;
@@ -273,7 +283,7 @@ export class StoreLives {
     };
     work.then(note, note);
     for (let turn = 0; turn < TURNS_MAX && !isSettled; turn++) await this.#turn();
-    if (!isSettled) throw new Error(`${this.#options.what}: ${what} waits for ever`);
+    if (!isSettled) throw new Error(`${this.#options.what}: ${what} hangs`);
     return work;
   }
 

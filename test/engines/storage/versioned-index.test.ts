@@ -1,11 +1,12 @@
-// Words of the past: undo restores them, snapshots read them, whatever happens in between.
+// Goal: a rollback restores earlier values of index entries, and a snapshot keeps reading them,
+// whatever happens in between.
 
 import { describe, expect, it } from "vitest";
 import { type IndexSnapshot, VersionedIndex } from "../../../engines/storage/versioned-index.ts";
 import { seeded } from "../support/stores.ts";
 
 describe("VersionedIndex", () => {
-  it("agrees with copies of a Map over random changes, commits, rollbacks and snapshots", () => {
+  it("matches copies of a Map across random changes, commits, rollbacks and snapshots", () => {
     for (let seed = 1; seed <= 60; seed++) runRandom(seed);
   });
 });
@@ -31,7 +32,7 @@ function runRandom(seed: number): void {
       versions.rollback(() => {});
       current = new Map(committed);
     } else if (action === 9) {
-      // The engines take snapshots at any time; a rollback after it shows in none of them.
+      // Engines may take a snapshot at any time, and a later rollback must not affect it.
       versions.commit();
       committed = new Map(current);
       snapshots.push({ snapshot: versions.snapshot(), state: new Map(current) });
@@ -41,7 +42,7 @@ function runRandom(seed: number): void {
     for (const { snapshot, state } of [...snapshots, { snapshot: undefined, state: current }]) {
       for (const known of ids) {
         versions.read(known, snapshot);
-        // Compared here: a million calls of expect take longer than all else.
+        // Compare directly, because a million `expect` calls would dominate the run time.
         const due = state.get(known) ?? 0;
         if (versions.a !== due) expect(versions.a, `seed ${seed}, step ${step}`).toBe(due);
       }

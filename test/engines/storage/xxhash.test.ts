@@ -1,4 +1,4 @@
-// The functions are those of the package whose binary they call.
+// Goal: our xxHash functions match those of the package whose WebAssembly binary they call.
 
 import { expect, test } from "vitest";
 import createXxhash from "xxhash-wasm";
@@ -7,22 +7,25 @@ import { hash32, hash64, RunningHash32 } from "../../../engines/storage/xxhash.t
 
 const xxhash = await createXxhash();
 
-test.each([0, 1, 3, 17, 1000, 70_000, 200_001])("%d bytes, whole and in pieces", (length) => {
-  const bytes = new Uint8Array(length).map((_, i) => i * 31 + length);
-  for (const seed of [0, 5, -5, 0x7fffffff]) {
-    const hash = xxhash.h32Raw(bytes, seed >>> 0);
-    const [running, other] = [new RunningHash32(seed), new RunningHash32(1)];
-    for (let at = 0; at < length; at += 777) {
-      running.update(bytes.subarray(at, at + 777));
-      // What is hashed in between changes nothing.
-      other.update(bytes.subarray(at, at + 50));
+test.each([0, 1, 3, 17, 1000, 70_000, 200_001])(
+  "hashes %d bytes correctly, at once and incrementally",
+  (length) => {
+    const bytes = new Uint8Array(length).map((_, i) => i * 31 + length);
+    for (const seed of [0, 5, -5, 0x7fffffff]) {
+      const hash = xxhash.h32Raw(bytes, seed >>> 0);
+      const [running, other] = [new RunningHash32(seed), new RunningHash32(1)];
+      for (let at = 0; at < length; at += 777) {
+        running.update(bytes.subarray(at, at + 777));
+        // Updating another hash in between must not affect this one.
+        other.update(bytes.subarray(at, at + 50));
+      }
+      expect([hash32(bytes, seed), running.digest()]).toEqual([hash, hash]);
     }
-    expect([hash32(bytes, seed), running.digest()]).toEqual([hash, hash]);
-  }
-  expect(BigInt.asUintN(64, hash64(bytes, 3n))).toBe(xxhash.h64Raw(bytes, 3n));
-});
+    expect(BigInt.asUintN(64, hash64(bytes, 3n))).toBe(xxhash.h64Raw(bytes, 3n));
+  },
+);
 
-test("the functions in JavaScript give the same hashes, at once and in pieces", () => {
+test("the JavaScript fallback gives the same hashes, at once and incrementally", () => {
   const { mem, xxh32, xxh64, init32, update32, digest32 } = plainXxhash;
   const start = 49;
   mem.grow(1);

@@ -1,4 +1,5 @@
-// Files of which each write is synced have zeros behind their end, until they are closed.
+// A file in which every write is synced is padded with zeros after its logical end until it is
+// closed.
 
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -16,7 +17,7 @@ beforeEach(() => {
 
 afterEach(() => rmSync(dir, { recursive: true }));
 
-test("writes keep the length of the file, but for one in many, and its end is exact", () => {
+test("the file grows in 64 KiB steps, and has its exact length after closing", () => {
   const log = nodeFileSystem.openSync(file, "create");
   log.expectAppends!(true, true);
   const record = Buffer.alloc(1000, "r");
@@ -41,7 +42,7 @@ test("writes keep the length of the file, but for one in many, and its end is ex
   expect(readFileSync(file)).toEqual(Buffer.alloc(end, "r"));
 });
 
-test("a write that is longer than the room has its own length", () => {
+test("a write larger than the padding extends the file by exactly its length", () => {
   const log = nodeFileSystem.openSync(file, "create");
   log.expectAppends!(true, true);
   const record = Buffer.alloc(100_000, "r");

@@ -1,5 +1,6 @@
-// Goal: what a user can get wrong is refused by an error that says where and what, and the folder
-// is left as it was. Method: each thing done once to a small store in memory, for each engine.
+// Goal: a user's mistake is rejected with an error that names the problem and its location, and the
+// folder is left unchanged. Method: for each engine, make each mistake once on a small in-memory
+// store.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -21,7 +22,7 @@ import {
 const COUNT = 20;
 const MARK = path.join(STORE_DIR, "ENGINE");
 
-/** The error of opening, which must be of this kind and leave all as it was. */
+/** Opens the files and returns the error, which must be an EngineError. No file may change. */
 async function refusal(
   module: EngineModule,
   files: Files,
@@ -38,7 +39,7 @@ async function refusal(
   expect(error, `${what}: ${error}`).toBeInstanceOf(EngineError);
   expectSameFiles(fileSystem.files(), files, what);
   if (fileSystem.existsSync(STORE_DIR)) {
-    fileSystem.lockSync(STORE_DIR).release(); // Throws when the refused open has kept the lock.
+    fileSystem.lockSync(STORE_DIR).release(); // Throws if the failed open kept the lock.
   }
   return error as EngineError;
 }
@@ -47,7 +48,7 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** The log with a header that says another format, and verifies. */
+/** Returns a copy of the log whose header has another format number and a valid checksum. */
 function withLogFormat(log: Uint8Array, format: number): Uint8Array {
   const { words, bytes } = createRecordBuffer(LOG_HEADER_BYTES);
   bytes.set(log.subarray(0, LOG_HEADER_BYTES));
@@ -59,10 +60,10 @@ function withLogFormat(log: Uint8Array, format: number): Uint8Array {
   return changed;
 }
 
-describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (module) => {
+describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (module) => {
   const build = (clean: boolean): Promise<TinyStore> => buildTinyStore(module, "os", clean, COUNT);
 
-  it.each(["4", "10", "4294967296"])("a folder of format %s", async (format) => {
+  it.each(["4", "10", "4294967296"])("a folder with format %s", async (format) => {
     const { files } = await build(true);
     const mark = `ringbench-engine ${module.name} ${format}\n`;
     const newer = new Map(files).set(MARK, new TextEncoder().encode(mark));
@@ -72,7 +73,7 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     expect(error.message).toContain(`format ${format}`);
   });
 
-  it("a mark with any bit changed, as damage", async () => {
+  it("a marker file with any bit flipped, as corruption", async () => {
     const { files } = await build(true);
     const mark = files.get(MARK)!;
     for (let bit = 0; bit < 8 * mark.length; bit += stride(7)) {
@@ -83,7 +84,7 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     }
   });
 
-  it("a log of a newer format", async () => {
+  it("a log with a newer format", async () => {
     for (const clean of [true, false]) {
       const store = await build(clean);
       const logs = [...store.files.keys()].filter((name) => /\.(log|snap)$/.test(name));
@@ -99,7 +100,7 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     }
   });
 
-  it("a manifest of a newer format", async () => {
+  it("a manifest with a newer format", async () => {
     const { files } = await build(true);
     const manifest = path.join(STORE_DIR, "MANIFEST");
     const changed = textOf(files.get(manifest)!).replace(
@@ -115,37 +116,46 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     expect(error.file).toBe(manifest);
   });
 
-  it.each([true, false])("a missing file of each kind, closed %s", async (clean) => {
-    const store = await build(clean);
-    for (const missing of store.files.keys()) {
-      const files = new Map(store.files);
-      files.delete(missing);
-      const what = `without ${path.basename(missing)}`;
-      if (missing.endsWith(".hint")) {
-        expect((await judge(store, files, what)).outcome, what).toBe("right");
-        continue;
+  it.each([true, false])(
+    "a store with any file but a hint missing (closed cleanly: %s)",
+    async (clean) => {
+      const store = await build(clean);
+      for (const missing of store.files.keys()) {
+        const files = new Map(store.files);
+        files.delete(missing);
+        const what = `without ${path.basename(missing)}`;
+        if (missing.endsWith(".hint")) {
+          expect((await judge(store, files, what)).outcome, what).toBe("right");
+          continue;
+        }
+        const error = await refusal(module, files, what);
+        const isMark = missing === MARK;
+        expect(error.code, what).toBe(isMark ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
+        if (isMark)
+          expect(files.has(error.file!), `${what}: the error must name an existing file`).toBe(
+            true,
+          );
+        else expect(error, what).toMatchObject({ file: missing, offset: 0 });
       }
-      const error = await refusal(module, files, what);
-      const isMark = missing === MARK;
-      expect(error.code, what).toBe(isMark ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
-      if (isMark) expect(files.has(error.file!), `${what}: it names what it found`).toBe(true);
-      else expect(error, what).toMatchObject({ file: missing, offset: 0 });
-    }
-  });
+    },
+  );
 
-  it.each([true, false])("an empty file of each kind, closed %s", async (clean) => {
-    const store = await build(clean);
-    for (const emptied of store.files.keys()) {
-      const files = new Map(store.files).set(emptied, new Uint8Array(0));
-      const what = `${path.basename(emptied)} emptied`;
-      const { outcome, error } = await judge(store, files, what);
-      if (emptied.endsWith(".hint") && outcome === "right") continue;
-      expect(outcome, what).toBe("refused at open");
-      expect(error!.file, what).toBe(emptied);
-    }
-  });
+  it.each([true, false])(
+    "a store with any file but a hint emptied (closed cleanly: %s)",
+    async (clean) => {
+      const store = await build(clean);
+      for (const emptied of store.files.keys()) {
+        const files = new Map(store.files).set(emptied, new Uint8Array(0));
+        const what = `${path.basename(emptied)} emptied`;
+        const { outcome, error } = await judge(store, files, what);
+        if (emptied.endsWith(".hint") && outcome === "right") continue;
+        expect(outcome, what).toBe("refused at open");
+        expect(error!.file, what).toBe(emptied);
+      }
+    },
+  );
 
-  it("settings out of range, of the wrong kind, or unknown", async () => {
+  it("settings that are out of range, of the wrong type, or unknown", async () => {
     const { files } = await build(true);
     for (const name of Object.keys(smallFiles(module))) {
       for (const value of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53, "many", true]) {
@@ -161,10 +171,10 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
     expect(unknown.code).toBe("ENGINE_OPTION");
     for (const name of Object.keys(smallFiles(module))) expect(unknown.message).toContain(name);
     const nothing = await refusal(module, new Map(), "unknown", { settings: { segmentSize: 1 } });
-    expect(nothing.code, "no folder is made for refused options").toBe("ENGINE_OPTION");
+    expect(nothing.code, "invalid options must not create a folder").toBe("ENGINE_OPTION");
   });
 
-  it("a folder of any other engine of ours", async () => {
+  it("a folder written by another of ringbench's engines", async () => {
     const { files } = await build(true);
     for (const other of OWN_ENGINES.filter((one) => one !== module)) {
       const settings = smallFiles(other);
@@ -176,9 +186,9 @@ describe.each(OWN_ENGINES)("$name refuses, and leaves the folder as it was:", (m
   });
 });
 
-describe.each(OWN_ENGINES)("$name, when opening meets a failing disk", (module) => {
+describe.each(OWN_ENGINES)("$name, when the disk fails during open,", (module) => {
   it.each(["ENOSPC", "EIO"])(
-    "with %s at each call: a typed error, and nothing lost",
+    "throws an EngineError and loses nothing, for %s at each operation",
     async (code) => {
       for (const clean of [true, false]) {
         const store = await buildTinyStore(module, "os", clean, COUNT);

@@ -1,7 +1,8 @@
-// Goal: no damage is ever read as data. Method: a store of a few hundred bytes a file, in memory;
-// each bit of each of its files flipped, each file cut at each length; then everything is read.
-// What is allowed is in tiny-store.ts. An earlier state is allowed only in the one file that was
-// being written, and there only what the last two writes had put into it.
+// Goal: corruption is never returned as data. Method: build an in-memory store with a few hundred
+// bytes per file, flip each bit of each file, truncate each file to each length, and read
+// everything each time. tiny-store.ts defines the allowed outcomes. Falling back to an earlier
+// state is allowed only for damage in the file that was being written, where a flipped bit may lose
+// at most the last two writes.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -10,16 +11,16 @@ import { OWN_ENGINES, stride } from "../support/stores.ts";
 import { buildTinyStore, judge, STORE_DIR } from "../support/tiny-store.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-/** Writes that a flipped bit at the end may cost: itself, and one that nothing stands behind. */
+/** A flipped bit in either of the last two writes can look like a torn tail, and lose both. */
 const LOST_WRITES_MAX = 2;
 
-describe.each(OWN_ENGINES)("$name, every bit and every length", (module) => {
-  // By day most bytes, and over some of them every bit.
+describe.each(OWN_ENGINES)("$name, with any bit flipped or any file truncated,", (module) => {
+  // The last column is the stride of a normal run, in bits. The nightly run tries every bit.
   it.each<[Durability, boolean, number]>([
     ["os", true, 13],
     ["os", false, 31],
     ["group", false, 31],
-  ])("at %s, closed %s, gives no wrong answer", async (...row) => {
+  ])("returns no wrong data at %s (closed cleanly: %s)", async (...row) => {
     const [level, clean, everyday] = row;
     const store = await buildTinyStore(module, level, clean, isNightly ? 30 : 3);
     const last = store.states.length - 1;
@@ -39,17 +40,19 @@ describe.each(OWN_ENGINES)("$name, every bit and every length", (module) => {
         );
         counts[outcome] = (counts[outcome] ?? 0) + 1;
         if (outcome !== "prefix") continue;
-        expect(isOpen, `${what}: taken for a torn tail`).toBe(true);
+        expect(isOpen, `${what}: treated as a torn tail`).toBe(true);
         expect(state, what).toBeGreaterThanOrEqual(last - LOST_WRITES_MAX);
       }
       let before = 0;
       for (let length = 0; length < content.length; length += stride(5)) {
-        const what = `${where}, cut to ${length} of ${content.length}`;
+        const what = `${where}, truncated to ${length} of ${content.length}`;
         const cut = new Map(store.files).set(name, content.subarray(0, length));
         const { outcome, state } = await judge(store, cut, what);
         if (outcome !== "prefix") continue;
-        expect(isOpen, `${what}: an earlier state`).toBe(true);
-        expect(state, `${what}: less than of a shorter file`).toBeGreaterThanOrEqual(before);
+        expect(isOpen, `${what}: recovered an earlier state`).toBe(true);
+        expect(state, `${what}: recovered less than from a shorter file`).toBeGreaterThanOrEqual(
+          before,
+        );
         before = state!;
       }
     }

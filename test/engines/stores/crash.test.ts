@@ -1,7 +1,8 @@
-// Goal: whatever operation the process dies at, the store opens again with a prefix of the writes
-// that holds every acknowledged one; and again when it dies while it opens. Method: a fixed run of
-// writes, merges and snapshots is counted once, then repeated with an end at every single changing
-// operation of the file system; what is left is opened with an end at every operation of that.
+// Goal: whichever operation the process crashes at, the store reopens with a prefix of the writes
+// that includes every acknowledged one, even if it crashes again during recovery. Method: count the
+// mutating file system operations of a fixed workload of writes and compactions, then repeat the
+// workload with a crash at each of them. Recovery from each result is likewise crashed at each of
+// its operations.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -30,7 +31,7 @@ interface Progress {
   acknowledged: number;
 }
 
-/** Writes that overwrite, delete and batch, over several files, with a merge in between. */
+/** Runs overwrites, deletes and batches that span several files, with compactions in between. */
 async function run(engine: Engine, progress: Progress): Promise<void> {
   const random = seeded(7);
   for (let step = 0; step < 60; step++) {
@@ -61,7 +62,7 @@ async function run(engine: Engine, progress: Progress): Promise<void> {
   }
 }
 
-/** `torn`: a power loss after which some of what was not synced is there, in pieces. */
+/** `torn` is a power loss after which arbitrary pieces of the unsynced data survive. */
 type End = "kill" | "power loss" | "torn";
 
 function leave(disk: MemoryDisk, end: End, seed: number): Files {
@@ -73,7 +74,7 @@ function leave(disk: MemoryDisk, end: End, seed: number): Files {
 interface Crash {
   readonly files: Files;
   readonly progress: Progress;
-  /** Changing operations of the whole run; undefined when it ended before. */
+  /** The number of mutating operations in the workload; undefined if it crashed before the end. */
   readonly operations: number | undefined;
 }
 
@@ -100,7 +101,10 @@ async function crashAt(
   return { files: leave(disk, end, seed), progress, operations };
 }
 
-/** Opens what is left; fails unless it is a prefix with all that was promised. Its content. */
+/**
+ * Recovers the store, asserts that it holds a prefix with all guaranteed writes, and returns its
+ * contents.
+ */
 async function expectPrefix(
   module: EngineModule,
   durability: Durability,
@@ -138,11 +142,12 @@ function expectNoOrphans(fileSystem: FileSystem, what: string): void {
     .listSync(STORE_DIR)
     .filter((name) => /\.(log|snap|hint|sst|tmp)$/.test(name))
     .filter((name) => !listed.includes(name.replace(/hint$/, "log")));
-  expect(orphans, `${what}: files that nothing refers to`).toEqual([]);
+  expect(orphans, `${what}: unreferenced files`).toEqual([]);
 }
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  // By day the rows try different places, since most of them make the same changes.
+  // The last column is the stride of a normal run. The strides differ so that the rows, which
+  // mostly perform the same operations, crash at different points.
   it.each<[Durability, End, number]>([
     ["memory", "kill", 17],
     ["os", "kill", 11],
@@ -153,7 +158,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     ["group", "torn", 12],
     ["sync", "torn", 15],
   ])(
-    "at %s, after a %s at every operation, keeps a prefix with every acknowledged write",
+    "at %s, keeps a prefix with all acknowledged writes after a crash (%s) at any operation",
     async (durability, end, everyday) => {
       const { operations } = await crashAt(module, durability, NEVER, end);
       expect(operations).toBeGreaterThan(30);
@@ -170,7 +175,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     ["group", "power loss"],
     ["group", "torn"],
   ])(
-    "at %s, after a %s, and another at every operation of opening, is the same",
+    "at %s, recovers the same data if recovery itself crashes (%s) at any operation",
     async (durability, end) => {
       const { operations } = await crashAt(module, durability, NEVER, end);
       const settings = smallFiles(module);
@@ -181,8 +186,8 @@ describe.each(OWN_ENGINES)("$name", (module) => {
         const found = await expectPrefix(module, durability, crash, once);
         let { files } = crash;
         for (let at = 1; ; at++) {
-          const what = `${once}, then at operation ${at} of opening`;
-          // Each end follows on what the one before left: a machine that fails at every start.
+          const what = `${once}, then at operation ${at} of recovery`;
+          // Each crash starts from the files left by the previous one, as in a crash loop.
           const disk = new MemoryDisk(files);
           disk.crashAt(at, (at % 3) * 0.4);
           const fileSystem = disk.mount();
@@ -195,7 +200,9 @@ describe.each(OWN_ENGINES)("$name", (module) => {
           second++;
           files = leave(disk, end, operation * 1000 + at);
           const again = await expectPrefix(module, durability, { ...crash, files }, what);
-          expect(sameContent(again, found), `${what}: not what one opening gives`).toBe(true);
+          expect(sameContent(again, found), `${what}: differs from an uninterrupted recovery`).toBe(
+            true,
+          );
         }
       }
       expect(second).toBeGreaterThan(10);
@@ -203,7 +210,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
   );
 
   it.each<Durability>(["memory", "os"])(
-    "at %s, after a power loss, keeps all that was before a flush",
+    "at %s, keeps all flushed writes after a power loss",
     async (durability) => {
       const disk = new MemoryDisk();
       const fileSystem = disk.mount();

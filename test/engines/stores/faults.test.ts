@@ -1,5 +1,6 @@
-// Goal: a write that fails changes nothing and is followed by working writes; a sync that fails is
-// final. Method: each write, sync and file creation in turn fails with ENOSPC or EIO, half written.
+// Goal: a failed write has no effect and later writes succeed, whereas a failed sync makes the
+// store read-only. Method: make each write, sync and file creation fail, one per run, with ENOSPC
+// or EIO. A failing write is half written.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
@@ -25,7 +26,7 @@ async function runWithFault(
   const codes: string[] = [];
   for (let i = 0; i < WRITES; i += 4) {
     const group = [0, 1, 2, 3].map(async (j) => {
-      // Overwrites free a place for the next value, new keys take one: both, in turn.
+      // Mix overwrites, which free space for the next value, with new keys, which use space.
       const key = (i + j) % 3 === 2 ? `new${i + j}` : `key${(i + j) % 11}`;
       const value = `${i + j}:${"v".repeat(3000)}`;
       await engine.put(bytes(key), bytes(value));
@@ -36,7 +37,7 @@ async function runWithFault(
       expect(result.reason, String(result.reason)).toBeInstanceOf(EngineError);
       codes.push((result.reason as EngineError).code);
     }
-    expect(await contents(engine), "what was refused is not visible").toEqual(acknowledged);
+    expect(await contents(engine), "failed writes must not be visible").toEqual(acknowledged);
   }
   await engine.close().catch((error: EngineError) => codes.push(error.code));
   fileSystem.bury();
@@ -60,24 +61,27 @@ describe.each(OWN_ENGINES)("$name with a full disk", (module) => {
     ["os", "tick"],
     ["group", "tick"],
     ["sync", "one"],
-  ])("at %s, writes by %s: refuses one write, keeps the rest, goes on", async (level, grouping) => {
-    let refusals = 0;
-    for (let failAt = 8; failAt < 70; failAt += stride(5)) {
-      const memory = new MemoryFileSystem();
-      const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
-      const fileSystem = new FaultyFileSystem(fault, memory);
-      const { acknowledged, codes } = await runWithFault(module, level, grouping, fileSystem);
-      for (const code of codes) expect(code).toBe("ENGINE_NO_SPACE");
-      refusals += codes.length;
-      expect(await reopened(module, memory), `write ${failAt}`).toEqual(acknowledged);
-    }
-    expect(refusals).toBeGreaterThan(0);
-  });
+  ])(
+    "at %s, grouping %s: fails one write, keeps the others, and continues",
+    async (level, grouping) => {
+      let refusals = 0;
+      for (let failAt = 8; failAt < 70; failAt += stride(5)) {
+        const memory = new MemoryFileSystem();
+        const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
+        const fileSystem = new FaultyFileSystem(fault, memory);
+        const { acknowledged, codes } = await runWithFault(module, level, grouping, fileSystem);
+        for (const code of codes) expect(code).toBe("ENGINE_NO_SPACE");
+        refusals += codes.length;
+        expect(await reopened(module, memory), `write ${failAt}`).toEqual(acknowledged);
+      }
+      expect(refusals).toBeGreaterThan(0);
+    },
+  );
 });
 
 describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
   it.each<Durability>(["group", "sync"])(
-    "at %s takes no more writes until reopened",
+    "at %s accepts no more writes until it is reopened",
     async (level) => {
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({ failAt: 6, code: "EIO", only: "sync" }, memory);
@@ -96,7 +100,7 @@ describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
       expect(codes[0]).toBe("ENGINE_IO");
       expect(codes.length).toBeGreaterThan(3);
       for (const code of codes.slice(1)) expect(code).toBe("ENGINE_READ_ONLY");
-      // There is nothing to write, and yet no answer would ever come.
+      // Deleting an absent key writes nothing, but must still be rejected rather than hang.
       const deleted = Promise.resolve().then(() => engine.delete(bytes("absent")));
       await expect(deleted).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
       for (const [key, value] of acknowledged) {
@@ -110,8 +114,8 @@ describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
   );
 });
 
-describe.each(OWN_ENGINES)("$name when any one call fails", (module) => {
-  it("keeps what was acknowledged, and opens again with exactly that", async () => {
+describe.each(OWN_ENGINES)("$name when a single file operation fails", (module) => {
+  it("keeps exactly the acknowledged writes, also after reopening", async () => {
     let failures = 0;
     let readOnly = 0;
     let operations = 60;
@@ -160,12 +164,12 @@ describe.each(OWN_ENGINES)("$name when any one call fails", (module) => {
       expect(await reopened(module, memory), `${what}: after reopening`).toEqual(acknowledged);
     }
     expect(failures).toBeGreaterThan(10);
-    expect(readOnly, "a folder that could not be synced ends writing").toBeGreaterThan(0);
+    expect(readOnly, "a failed folder sync must make the store read-only").toBeGreaterThan(0);
   });
 });
 
 describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
-  it("says so, lets go of everything, and opens again with a prefix", async () => {
+  it("reports the error, releases all files, and reopens with a prefix", async () => {
     const settings = smallFiles(module);
     const memory = new MemoryFileSystem();
     const options = { durability: "memory", settings } as const;
@@ -186,7 +190,7 @@ describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
 
 describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
   it.each<Durability>(["memory", "os", "group", "sync"])(
-    "at %s says so, however often it is asked, and lets go of everything",
+    "at %s reports the error on every close, and releases all files",
     async (durability) => {
       const settings = smallFiles(module);
       const memory = new MemoryFileSystem();
@@ -197,7 +201,8 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
       const engine = await open(module, STORE_DIR, { durability, settings, fileSystem });
       fileSystem.failNext("sync", "EIO");
       const flushing = expect(engine.flush()).rejects.toMatchObject({ code: "ENGINE_IO" });
-      // The sync is under way: at `memory` this is acknowledged at once, and never written.
+      // The sync is in progress. At `memory`, this write is acknowledged immediately but never
+      // written.
       const writing = Promise.resolve(engine.put(bytes("late"), bytes("value")));
       const isAcknowledged = writing.then(
         () => true,
@@ -213,7 +218,8 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
       expect(fileSystem.openFiles).toBe(0);
       const again = await open(module, STORE_DIR, { durability, settings, fileSystem: memory });
       const found = [...(await contents(again)).keys()];
-      if (durability === "memory") expect(found, "what close spoke of").toEqual(["kept"]);
+      if (durability === "memory")
+        expect(found, "the write whose loss close reported is absent").toEqual(["kept"]);
       else expect(found).toContain("kept");
       await again.close();
     },

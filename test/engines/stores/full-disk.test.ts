@@ -1,6 +1,6 @@
-// Goal: a disk that fills up costs nothing that was acknowledged, says so by ENGINE_NO_SPACE, and
-// writes go on, without reopening, once there is room. Method: a small disk is written full, in
-// memory and, where mounting is permitted, a real one; then some room is given back.
+// Goal: a full disk loses no acknowledged write and is reported as ENGINE_NO_SPACE, and writes
+// resume without reopening once space is freed. Method: fill a small disk, in memory and (if
+// mounting is permitted) as a real mount, and then free some space.
 
 import { describe, expect, it } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
@@ -11,20 +11,20 @@ import { type Disk, memoryDisk, mountedDisk } from "../support/disk.ts";
 import { bytes, contents, OWN_ENGINES, open, seeded, smallFiles, text } from "../support/stores.ts";
 
 const SEED = 5;
-/** Files are 64 KiB or less, and the eighth that is given back must hold a few of them. */
+/** Files are at most 64 KiB, and the eighth of the disk that is freed must hold several of them. */
 const DISK_BYTES = 2 * 1024 * 1024;
-/** Refusals after which the disk counts as full for every kind of write. */
+/** After this many rejected writes, the disk is considered full for every kind of write. */
 const REFUSALS = 40;
 const WRITES_MAX = 20_000;
 const VALUE_BYTES_MAX = 6000;
 
-/** Letters that do not compress, to cut values from. */
+/** Incompressible text from which values are sliced. */
 const LETTERS = ((random) =>
   String.fromCharCode(...Array.from({ length: 2 * VALUE_BYTES_MAX }, () => 33 + random(94))))(
   seeded(SEED),
 );
 
-/** A store with what it acknowledged. */
+/** Writes to a store, and tracks the acknowledged writes. */
 class Writer {
   readonly engine: Engine;
   readonly acknowledged: Map<string, string>;
@@ -37,10 +37,10 @@ class Writer {
     this.acknowledged = acknowledged;
   }
 
-  /** A put, a batch, or a delete now and then; of new keys and old. */
+  /** Issues a put, or occasionally a batch or a delete, to a new or existing key. */
   async write(): Promise<void> {
     const i = this.#writes++;
-    if (i > WRITES_MAX) throw new Error("the disk does not fill up");
+    if (i > WRITES_MAX) throw new Error("the disk did not fill up");
     const key = `key${this.#random(i % 3 === 0 ? 1_000_000 : 50)}`;
     const value = this.#value(i);
     if (i % 17 === 16) {
@@ -67,7 +67,7 @@ class Writer {
     return `${i}:${LETTERS.slice(start, start + this.#random(VALUE_BYTES_MAX))}`;
   }
 
-  /** Whether it was done; a refusal must be the one for a full disk. */
+  /** Returns whether the call succeeded. Any failure must be ENGINE_NO_SPACE. */
   async attempt(call: () => unknown, done: () => void): Promise<boolean> {
     try {
       await call();
@@ -88,7 +88,7 @@ class Writer {
     while (this.refusals < end) await this.write();
   }
 
-  /** Expects all of what was acknowledged and nothing of what was refused, by scan and by get. */
+  /** Asserts by scan and by get that the store holds exactly the acknowledged writes. */
   async check(what: string): Promise<void> {
     const found = await contents(this.engine);
     expect([...found.keys()].sort(), what).toEqual([...this.acknowledged.keys()].sort());
@@ -112,22 +112,23 @@ async function fillAndGoOn(module: EngineModule, durability: Durability, disk: D
     () => writer.engine.compact(),
     () => {},
   );
-  await writer.check("full, after compact was tried");
+  await writer.check("full, after trying to compact");
   await writer.fill();
   disk.free();
   const before = writer.refusals;
   for (let i = 0; i < 20; i++) await writer.write();
-  // A worker may tell of an attempt that it made before there was room; in memory there is none.
+  // A worker thread may still report a failure from before the space was freed. The in-memory disk
+  // uses no worker.
   const late = disk.fileSystem === nodeFileSystem ? 1 : 0;
   const refused = writer.refusals - before;
-  expect(refused, "refused although there is room again").toBeLessThanOrEqual(late);
-  await writer.check("with room again");
+  expect(refused, "writes rejected after space was freed").toBeLessThanOrEqual(late);
+  await writer.check("after freeing space");
   await writer.fill();
   await writer.attempt(
     () => writer.engine.close(),
     () => {},
   );
-  // Opening may need room too. What is refused then is refused only until there is some.
+  // Opening may need space too. If it fails, it must succeed once space is freed.
   const opened: Engine[] = [];
   const tryOpen = () =>
     writer.attempt(
@@ -136,7 +137,7 @@ async function fillAndGoOn(module: EngineModule, durability: Durability, disk: D
     );
   if (!(await tryOpen())) {
     disk.free();
-    expect(await tryOpen(), "opened again when there is room").toBe(true);
+    expect(await tryOpen(), "must open after space was freed").toBe(true);
   }
   const again = new Writer(opened[0]!, writer.acknowledged);
   await again.check("reopened");
@@ -145,14 +146,14 @@ async function fillAndGoOn(module: EngineModule, durability: Durability, disk: D
 
 describe.each(OWN_ENGINES)("$name on a disk that fills up", (module) => {
   it.each<Durability>(["os", "group", "sync"])(
-    "at %s, in memory: keeps all that it acknowledged, and goes on when there is room",
+    "at %s, in memory: keeps all acknowledged writes, and resumes when space is freed",
     (durability) => fillAndGoOn(module, durability, memoryDisk(DISK_BYTES)),
   );
 
-  it("for real, where mounting is permitted", async () => {
+  it("behaves the same on a real tmpfs, if mounting is permitted", async () => {
     const disk = mountedDisk(DISK_BYTES);
     if (disk === undefined) {
-      process.stdout.write("not permitted to mount: a full disk was met in memory alone\n");
+      process.stdout.write("mounting is not permitted: a full disk was tested in memory only\n");
       return;
     }
     try {

@@ -1,4 +1,5 @@
-// A small disk that can be full, and be given room again: in memory, or a tmpfs of its own.
+// A small disk that can fill up and have space freed again, either in memory or as a dedicated
+// tmpfs.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -10,9 +11,9 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 
 export interface Disk {
   readonly fileSystem: FileSystem;
-  /** A folder in which a store may be made. */
+  /** The folder in which to create a store. */
   readonly dir: string;
-  /** Gives room: an eighth of the whole, each of the first two times. */
+  /** Frees an eighth of the disk's total size. May be called twice. */
   free(): void;
   remove(): void;
 }
@@ -26,7 +27,7 @@ export function memoryDisk(sizeBytes: number): Disk {
   return { fileSystem: disk.mount(), dir: "/store", free, remove: () => {} };
 }
 
-/** Undefined where the system does not let us mount. */
+/** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
 export function mountedDisk(sizeBytes: number): Disk | undefined {
   const mountPoint = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-disk-"));
   try {

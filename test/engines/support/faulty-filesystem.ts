@@ -1,21 +1,23 @@
-// A file system that fails on purpose: another, the real one by default, behind a counter of the
-// operations that change something.
+// A file system wrapper that injects faults. It counts the mutating operations on the underlying
+// file system, which is the real one by default.
 //
-//  - `crashAt`: from that operation on everything throws, as if the process had been killed before
-//    it. What was written is what the kernel holds.
-//  - `failAt`: that one operation throws an error of the given code; a write may write half first.
+//  - `crashAt`: that operation and all later ones throw, as if the process had been killed just
+//    before it. Data written earlier is kept, as it would be in the page cache.
+//  - `failAt`: only that operation throws, with the given error code. A write may be partly done.
 
 import type { File, FileSystem, FolderLock } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 
 export interface Fault {
-  /** 1-based number of the changing operation; Infinity for never. */
+  /** The 1-based number of the mutating operation; Infinity for never. */
   readonly crashAt?: number;
   readonly failAt?: number;
   readonly code?: string;
-  /** Only operations of this name count: write, sync, truncate, open, rename, remove, syncDir. */
+  /**
+   * Counts only operations with this name: write, sync, truncate, open, rename, remove or syncDir.
+   */
   readonly only?: string;
-  /** A failing or crashing write writes this share of its bytes first. */
+  /** The fraction of its bytes that a failing or crashing write writes first. */
   readonly partial?: number;
 }
 
@@ -24,11 +26,11 @@ class CrashError extends Error {}
 export class FaultyFileSystem implements FileSystem {
   readonly #fault: Fault;
   readonly #base: FileSystem;
-  /** Changing operations so far. */
+  /** The number of mutating operations so far. */
   operations = 0;
-  /** Runs before each read off the thread: what others do while a merge waits for its file. */
+  /** Called before each asynchronous read, so that a test can act while a merge waits for I/O. */
   onBackgroundRead: () => void = () => {};
-  /** Nothing works any more. */
+  /** Whether the crash has happened. All later mutating operations throw. */
   crashed = false;
   readonly #files: File[] = [];
 
@@ -37,22 +39,22 @@ export class FaultyFileSystem implements FileSystem {
     this.#base = base;
   }
 
-  /** How many files are open that were opened here. */
+  /** The number of files opened through this wrapper that are still open. */
   openFiles = 0;
   #failNext: { readonly name: string; readonly code: string } | undefined;
 
-  /** The next operation of this name fails, whatever the fault says. */
+  /** Makes the next operation with this name fail, in addition to the configured fault. */
   failNext(name: string, code: string): void {
     this.#failNext = { name, code };
   }
 
-  /** Counts an operation; throws when it is the one to fail. `before` runs first in that case. */
+  /** Counts an operation. If it is the one that must fail, calls `before` and then throws. */
   step(name: string, before: () => void = () => {}): void {
-    if (this.crashed) throw new CrashError("the process is gone");
+    if (this.crashed) throw new CrashError("the simulated process has crashed");
     if (this.#failNext?.name === name) {
       const { code } = this.#failNext;
       this.#failNext = undefined;
-      throw Object.assign(new Error(`${code}: planted`), { code });
+      throw Object.assign(new Error(`${code}: injected fault`), { code });
     }
     if (this.#fault.only !== undefined && this.#fault.only !== name) return;
     this.operations++;
@@ -63,11 +65,13 @@ export class FaultyFileSystem implements FileSystem {
     }
     if (this.operations === this.#fault.failAt) {
       before();
-      throw Object.assign(new Error(`${this.#fault.code}: planted`), { code: this.#fault.code });
+      throw Object.assign(new Error(`${this.#fault.code}: injected fault`), {
+        code: this.#fault.code,
+      });
     }
   }
 
-  /** The operating system closes what a dead process had open. */
+  /** Closes all files, as the operating system does for a dead process. */
   closeAll(): void {
     for (const file of this.#files) file.closeSync();
   }
@@ -148,7 +152,7 @@ export class FaultyFileSystem implements FileSystem {
     this.step("syncDir");
   }
 
-  /** What the kernel does when the process is gone: files closed, locks released. */
+  /** Closes all files and releases all locks, as the kernel does when a process exits. */
   bury(): void {
     this.closeAll();
     for (const lock of this.#locks) lock.release();

@@ -1,5 +1,5 @@
-// A MemoryDisk and the one process that uses it, as one FileSystem, for tests that open a store
-// many thousand times. It is made from the files of another without copying them.
+// A MemoryDisk and its single mount, combined into one FileSystem, for tests that open a store
+// thousands of times. It can be created from another one's files without copying them.
 
 import type {
   File,
@@ -21,12 +21,14 @@ export class MemoryFileSystem implements FileSystem {
     this.#mount = this.disk.mount();
   }
 
-  /** All files as they are now. */
+  /** Returns the current contents of all files. */
   files(): Map<string, Uint8Array> {
     return this.disk.files();
   }
 
-  /** Files end with their data here also after a crash, which many a test counts on. */
+  /**
+   * Disables preallocation, because many tests rely on files ending with their data after a crash.
+   */
   openSync(filePath: string, mode: OpenMode): File {
     return Object.assign(this.#mount.openSync(filePath, mode), { expectAppends() {} });
   }

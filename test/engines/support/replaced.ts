@@ -1,6 +1,4 @@
-// One object in the place of another.
-
-/** The same object, but for these members. */
+/** Returns a proxy that behaves like `object`, except for the given members. */
 export function replaced<T extends object>(object: T, members: Partial<T>): T {
   return new Proxy(object, {
     get(target, name) {

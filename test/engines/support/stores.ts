@@ -1,4 +1,4 @@
-// Opening the engines of our own in temporary folders, and comparing them with a plain Map.
+// Helpers for opening ringbench's own engines in temp folders, and comparing them with a plain Map.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -11,7 +11,7 @@ import { FaultyFileSystem } from "./faulty-filesystem.ts";
 
 const NOT_OWN = new Set(["null", "leveldb", "rocksdb", "lmdb", "sqlite"]);
 
-/** The engines of our own that keep data: all of the registry but the adapters and `null`. */
+/** Ringbench's own persistent engines: the registry without the native adapters and `null`. */
 export const OWN_ENGINES: readonly EngineModule[] = await Promise.all(
   engineNames()
     .filter((name) => !NOT_OWN.has(name))
@@ -22,13 +22,14 @@ export function isOwn(module: EngineModule): boolean {
   return !NOT_OWN.has(module.name);
 }
 
-/** How far apart the places are that an exhaustive test tries: all of them in the nightly run. */
+/** Returns the distance between the positions that a test tries: 1 in the nightly run. */
 export function stride(everyday: number): number {
   return process.env.RINGBENCH_NIGHTLY === "1" ? 1 : everyday;
 }
 
 /**
- * The default `fileSystem` is the real one without syncs, which take time and change nothing here.
+ * The default `fileSystem` is the real one with syncs disabled, since they are slow and make no
+ * difference to these tests.
  */
 export interface OpenOptions {
   readonly durability?: Durability;
@@ -66,7 +67,9 @@ const SMALL_FILES: Readonly<Record<string, EngineOptions["settings"]>> = {
   },
 };
 
-/** The smallest files that the engine takes, so that a small test has several. */
+/**
+ * Returns the smallest file sizes that the engine accepts, so that a small test has several files.
+ */
 export function smallFiles(module: EngineModule): EngineOptions["settings"] {
   return SMALL_FILES[module.name] ?? {};
 }
@@ -84,7 +87,7 @@ export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text
 export const text = (value: Uint8Array | undefined): string | undefined =>
   value === undefined ? undefined : new TextDecoder().decode(value);
 
-/** Every record, by a full scan. */
+/** Reads every record with a full scan. */
 export async function contents(engine: Engine): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   const cursor = engine.scan();
@@ -94,7 +97,9 @@ export async function contents(engine: Engine): Promise<Map<string, string>> {
   return found;
 }
 
-/** A small seeded generator for tests: xorshift32. */
+/**
+ * Creates a small seeded random generator (xorshift32) that returns integers below its argument.
+ */
 export function seeded(seed: number): (below: number) => number {
   let state = seed | 0 || 1;
   return (below) => {

@@ -1,9 +1,9 @@
-// A store of a few hundred bytes a file, in memory, and the judgement of what is read from a
+// Builds an in-memory store with a few hundred bytes per file, and checks what is read from a
 // damaged copy of it.
 //
-// What may come of damage: the right answer; ENGINE_CORRUPTION (or, where the mark of the folder
-// was hit, ENGINE_WRONG_FOLDER) that names file and offset; an earlier state of the store, which
-// the caller allows or not. Never a key that is wrong, missing, or back again.
+// Damage has three allowed outcomes: the correct data; ENGINE_CORRUPTION with the file and offset
+// (or ENGINE_WRONG_FOLDER, if the marker file was damaged); or an earlier state of the store, which
+// the caller may accept or reject. A wrong, missing or resurrected key is never allowed.
 
 import path from "node:path";
 import { expect } from "vitest";
@@ -19,11 +19,11 @@ export interface TinyStore {
   readonly module: EngineModule;
   readonly durability: Durability;
   readonly files: Files;
-  /** Values of `keys` after each write, in order, the empty store first. */
+  /** The values of `keys` after each write, starting with the empty store. */
   readonly states: readonly (readonly (string | undefined)[])[];
-  /** The file that the last write went to; undefined when it was closed since. */
+  /** The file that received the last write; undefined if the store was closed cleanly. */
   readonly openFile: string | undefined;
-  /** Every key that was ever written, and one that was not, in order. */
+  /** Every key that was ever written, plus one that was not, in sorted order. */
   readonly keys: readonly string[];
 }
 
@@ -33,7 +33,7 @@ interface Step {
   readonly value?: string;
 }
 
-/** Writes that overwrite, delete and batch, in front of a compaction and behind it. */
+/** Creates overwrites, deletes and batches, both before and after a compaction. */
 function script(count: number, word: string): Step[] {
   const steps: Step[] = [];
   const put = (key: string, value: string) => steps.push({ kind: "put", key, value });
@@ -48,8 +48,9 @@ function script(count: number, word: string): Step[] {
 }
 
 /**
- * `count` is about half of its writes, `word` begins its values. `clean`: closed; else as a kill
- * leaves it, with all that was acknowledged at `os` and above.
+ * Builds a store with about 2 × `count` writes, whose first values start with `valuePrefix`. If
+ * `clean` is true, the store is closed. Otherwise it is left as after a kill, with every write that
+ * was acknowledged at `os` and above.
  */
 export async function buildTinyStore(
   module: EngineModule,
@@ -71,7 +72,7 @@ export async function buildTinyStore(
   const grown = [...fileSystem.files()].filter(
     ([name, content]) => content.length !== before.get(name)?.length,
   );
-  expect(grown, "the last write went to one file").toHaveLength(1);
+  expect(grown, "the last write must change exactly one file").toHaveLength(1);
   if (clean) await engine.close();
   const keys = [...new Set(states.flatMap((state) => [...state.keys()])), "never"].sort();
   return {
@@ -105,15 +106,18 @@ async function write(
 }
 
 export interface Verdict {
-  readonly outcome: "right" | "prefix" | "refused" | "refused at open";
   /**
-   * Number of the newest state that agrees with all that was read; undefined when nothing opened.
+   * `right`: all data is correct. `prefix`: an earlier state was read. `refused`: a read failed.
    */
+  readonly outcome: "right" | "prefix" | "refused" | "refused at open";
+  /** The index of the newest state that matches all reads; undefined if the store did not open. */
   readonly state: number | undefined;
   readonly error: EngineError | undefined;
 }
 
-/** Reads everything by `get`, forward and backward. Fails for whatever may not come of damage. */
+/**
+ * Reads every key by `get` and by scans in both directions. Fails if the outcome is not allowed.
+ */
 export async function judge(store: TinyStore, files: Files, what: string): Promise<Verdict> {
   const { module, durability, states } = store;
   const fileSystem = new MemoryFileSystem(files);
@@ -131,14 +135,20 @@ export async function judge(store: TinyStore, files: Files, what: string): Promi
   const state = states.findLastIndex((known) => seen.every((read) => agrees(read, known)));
   const error = seen.find((read) => read.error !== undefined)?.error;
   if (state < 0) {
-    expect.fail(`${what}: read what never was: ${JSON.stringify(seen.map((read) => read.values))}`);
+    expect.fail(
+      `${what}: the reads match no state of the store: ` +
+        `${JSON.stringify(seen.map((read) => read.values))}`,
+    );
   }
   const last = states.length - 1;
   const outcome = state < last ? "prefix" : error === undefined ? "right" : "refused";
   return { outcome, state, error };
 }
 
-/** What was read of each key: its value, ABSENT, or UNKNOWN where there was an error before it. */
+/**
+ * The result for each key: its value, undefined if absent, or UNKNOWN if an error prevented the
+ * read.
+ */
 interface Read {
   readonly values: readonly (string | undefined | typeof UNKNOWN)[];
   readonly error: EngineError | undefined;
@@ -168,7 +178,7 @@ async function readAll(engine: Engine, store: TinyStore, what: string): Promise<
   return reads;
 }
 
-/** Keys that a scan went past are absent; those that it did not reach for an error are unknown. */
+/** Scans the store. Keys that the scan skipped are absent; keys after an error are unknown. */
 async function readScan(
   engine: Engine,
   keys: readonly string[],
@@ -187,9 +197,10 @@ async function readScan(
       for (let i = 0; i < chunk.count; i++) {
         const key = text(chunk.key(i))!;
         const at = order.findIndex((index) => keys[index] === key);
-        expect(at, `${what}: a scan gave ${key} out of order, or it never was`).toBeGreaterThan(
-          passed - 1,
-        );
+        expect(
+          at,
+          `${what}: the scan returned ${key}, which is out of order or unknown`,
+        ).toBeGreaterThan(passed - 1);
         pass(at);
         values[order[passed++]!] = text(chunk.value(i));
       }
@@ -201,7 +212,7 @@ async function readScan(
   }
 }
 
-/** An error of the right kind, that says where. */
+/** Asserts that the error has an allowed code, and names the location of the damage. */
 function checkRefusal(error: unknown, what: string): EngineError {
   if (!(error instanceof EngineError)) throw new Error(`${what}: ${error}`, { cause: error });
   expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"], `${what}: ${error}`).toContain(error.code);
@@ -216,12 +227,12 @@ function checkRefusal(error: unknown, what: string): EngineError {
   return error;
 }
 
-/** What was refused at open must be left as it was. */
+/** Asserts that a failed open left all files unchanged. */
 export function expectSameFiles(actual: Files, expected: Files, what: string): void {
   expect([...actual.keys()].sort(), `${what}: files`).toEqual([...expected.keys()].sort());
   for (const [name, content] of expected) {
     const now = actual.get(name)!;
     const same = now.length === content.length && Buffer.compare(now, content) === 0;
-    if (!same) expect.fail(`${what}: the refused open changed ${name}`);
+    if (!same) expect.fail(`${what}: the failed open changed ${name}`);
   }
 }

@@ -1,4 +1,4 @@
-// Goal: an attached thread sees the same contract as the thread that opened the engine.
+// Goal: an engine behaves the same in an attached thread as in the thread that opened it.
 
 import { afterAll, describe, expect, test } from "vitest";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
@@ -12,11 +12,13 @@ import { OwnerThreads } from "./attached.ts";
 const owners = new OwnerThreads();
 afterAll(() => owners.end());
 
-/** The other topics are about locks, files, events and statistics, which are the owner's. */
+/**
+ * The other topics cover locks, files, events and statistics, which only the owning thread handles.
+ */
 const TOPICS = /^(?:basics|batches|scans|cursors|snapshots|limits|errors|randomized|reopen):/;
 const KEY = Buffer.from("k");
 
-describe.each(["lsm", "hashlog", "memory"])("%s, attached", async (name) => {
+describe.each(["lsm", "hashlog", "memory"])("%s in an attached thread", async (name) => {
   const own = await loadEngine(name);
   const withAttached = (run: (engine: Engine) => Promise<void>) =>
     inTempDir(async (dir) => {
@@ -38,7 +40,7 @@ describe.each(["lsm", "hashlog", "memory"])("%s, attached", async (name) => {
     });
   });
 
-  test("a closed snapshot is refused, and does not read the newest value", () =>
+  test("rejects reads from a closed snapshot instead of returning the newest value", () =>
     withAttached(async (engine) => {
       const snapshot = engine.snapshot();
       await engine.put(KEY, KEY);
@@ -49,7 +51,7 @@ describe.each(["lsm", "hashlog", "memory"])("%s, attached", async (name) => {
       expect(() => engine.scan({ snapshot })).toThrow(closed);
     }));
 
-  test("a closed cursor has ended", () =>
+  test("returns no more chunks from a closed cursor", () =>
     withAttached(async (engine) => {
       await engine.put(KEY, KEY);
       const cursor = engine.scan();
@@ -57,7 +59,7 @@ describe.each(["lsm", "hashlog", "memory"])("%s, attached", async (name) => {
       expect(await cursor.next()).toBeUndefined();
     }));
 
-  test("a key that is too long is refused", () =>
+  test("rejects a key that is too long", () =>
     withAttached(async (engine) => {
       const tooLong = expect.objectContaining({ code: "ENGINE_LIMIT" });
       expect(() => engine.get(Buffer.alloc(65_536))).toThrow(tooLong);

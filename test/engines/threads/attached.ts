@@ -1,4 +1,4 @@
-// Turns an engine into one that is used only through `attach`: another thread opens and owns it.
+// Provides engines that are used only through `attach`: a worker thread opens and owns each one.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -10,7 +10,7 @@ export class OwnerThreads {
   readonly #all: Worker[] = [];
   readonly #idle: Worker[] = [];
 
-  /** Closing the attached engine also closes its owner's, which releases the folder. */
+  /** Closing the attached engine also closes the owner's engine, which unlocks the folder. */
   async attach(module: EngineModule, options: EngineOptions): Promise<Engine> {
     const worker = this.#idle.pop() ?? this.#start();
     const { dir, durability, cacheBytes, writeGrouping, settings, scratch = false } = options;

@@ -1,4 +1,4 @@
-// follower.ts in a thread whose images are counted.
+// Runs follower.ts in a thread that also counts its unpacked table images (image-counter.ts).
 
 import "./image-counter.ts";
 import "./follower.ts";

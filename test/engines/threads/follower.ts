@@ -1,4 +1,5 @@
-// The thread of shared-log.test.ts: reads random keys, and says which are not as they may be.
+// The reader thread of shared-log.test.ts. It reads random keys, and reports any value that is
+// stale or was never written.
 
 import { parentPort, workerData } from "node:worker_threads";
 import type { EngineHandle } from "../../../engines/engine.ts";
@@ -12,7 +13,10 @@ export interface FollowerData {
   readonly handle: EngineHandle;
   readonly keys: number;
   readonly seed: number;
-  /** For each key the version that was begun, and then the one that was written. */
+  /**
+   * Two entries per key: the version of the last write that started, and of the last that
+   * completed.
+   */
   readonly versions: Int32Array<SharedArrayBuffer>;
   readonly stop: Int32Array<SharedArrayBuffer>;
 }

@@ -1,4 +1,4 @@
-// A thread that attaches to an engine and does nothing until it lets go of it.
+// A thread that attaches to an engine and stays idle until it is detached.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -15,7 +15,7 @@ const { parentPort, workerData } = require("node:worker_threads");
 
 const registry = new URL("../../../engines/registry.ts", import.meta.url).href;
 
-/** Resolves when it is attached, to a function that lets it go. */
+/** Attaches the thread, and resolves to a function that detaches it. */
 export async function attachIdle(engine: Engine): Promise<() => Promise<void>> {
   const workerData = { name: engine.name, registry, handle: engine.share!() };
   const worker = new Worker(CODE, { eval: true, workerData, trackUnmanagedFds: false });

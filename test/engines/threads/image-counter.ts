@@ -1,10 +1,10 @@
-/** The number of unpacked tables that each thread has, for tests that import this first. */
+/** Worker data for counting the unpacked tables (images) of a thread. Import this module first. */
 
 import { workerData } from "node:worker_threads";
 import { Table } from "../../../engines/lsm/table.ts";
 
 export interface CountedData {
-  /** One number for each thread, and the place of this one. */
+  /** One counter per thread. `threadIndex` selects the counter of this thread. */
   readonly images: Int32Array<SharedArrayBuffer>;
   readonly place: number;
 }

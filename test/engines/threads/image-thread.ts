@@ -1,4 +1,4 @@
-// A thread of images.test.ts: reads all keys when it is told to, and is idle otherwise.
+// A worker thread of images.test.ts. It reads all keys on request, and is idle otherwise.
 
 import "./image-counter.ts";
 import { parentPort, workerData } from "node:worker_threads";

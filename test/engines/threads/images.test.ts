@@ -1,5 +1,6 @@
-// Goal: threads that share a store of lsm read the same unpacked tables, within the limit of its
-// cache, and drop them with their owner. Method: the threads count the images that they have.
+// Goal: threads that share an lsm store read the same unpacked tables (images), stay within the
+// cache limit, and drop an image when the owning thread does. Method: each thread counts its
+// images.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -19,7 +20,7 @@ const MEMTABLE_BYTES = 2 ** 18;
 const KEYS = 8000;
 const keyOf = (i: number) => Buffer.from(`key${i}`);
 
-/** A store whose cache has room for `cacheBytes` of blocks or images. */
+/** Opens a store whose cache can hold `cacheBytes` of blocks or images. */
 function openStore(dir: string, cacheBytes: number, blockBytes = 256): Promise<Engine> {
   const sizes = { memtableBytes: MEMTABLE_BYTES, tableBytes: 2 ** 16, levelBaseBytes: 2 ** 20 };
   const settings = { ...sizes, blockBytes };
@@ -30,7 +31,10 @@ async function fill(engine: Engine, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++) await engine.put(ascending(i), Buffer.from(valueAt(i, 0)));
 }
 
-/** Background work and news need turns; the test's own limit ends a wait in vain. */
+/**
+ * Yields to the event loop, so that background work and messages run, until the condition holds.
+ * The test's timeout bounds the wait.
+ */
 async function until(isSo: () => boolean): Promise<void> {
   while (!isSo()) await yieldToEventLoop();
 }
@@ -44,7 +48,7 @@ async function start(
   return worker;
 }
 
-test("what one thread reads is unpacked for all, and dropped by all", async () => {
+test("tables that one thread reads are unpacked for all threads, and dropped by all", async () => {
   await inTempDir(async (dir) => {
     const cacheBytes = 2 ** 21;
     const engine = await openStore(dir, cacheBytes);
@@ -66,11 +70,11 @@ test("what one thread reads is unpacked for all, and dropped by all", async () =
     await readAll(KEYS);
     const { cacheMisses } = engine.stats();
     for (let i = 0; i < KEYS; i++) await engine.get(ascending(i));
-    expect(engine.stats().cacheMisses, "the owner needs no file").toBe(cacheMisses);
+    expect(engine.stats().cacheMisses, "the owner must not read from files").toBe(cacheMisses);
     expect(engine.stats().memoryBytes!.cache).toBeGreaterThan(KEYS * 60);
     expect(engine.stats().memoryBytes!.cache).toBeLessThanOrEqual(cacheBytes);
 
-    // The first tables stay, as no later key lies among theirs.
+    // The first tables are not compacted away, because no later key falls in their range.
     await fill(engine, KEYS, 5 * KEYS);
     await until(() => images[0] === 0 && images[1] === 0);
     await readAll(5 * KEYS);
@@ -83,7 +87,7 @@ test("what one thread reads is unpacked for all, and dropped by all", async () =
   });
 });
 
-test("reads beside compactions see every value while images and threads come and go", async () => {
+test("reads are correct during compactions while images change and threads restart", async () => {
   await inTempDir(async (dir) => {
     const engine = await openStore(dir, 2 ** 24);
     const versions = new Int32Array(new SharedArrayBuffer(8 * KEYS));
@@ -109,7 +113,7 @@ test("reads beside compactions see every value while images and threads come and
         if (step % 500 === 0) await yieldToEventLoop();
       }
       await engine.compact();
-      // The store has room, so reads get images of it sooner or later.
+      // The store fits in the cache, so reads eventually cause tables to be unpacked.
       await until(() => images[0]! > 0 && images[1]! > 0);
       await ended.terminate();
       images[1] = 0;
@@ -123,13 +127,13 @@ test("reads beside compactions see every value while images and threads come and
       const version = versions[2 * key]!;
       const expected = version === 0 || version % 2 === 1 ? undefined : valueAt(key, version);
       const found = value && Buffer.from(value).toString();
-      if (found !== expected) expect.fail(`${key} is ${found}, and not ${expected}`);
+      if (found !== expected) expect.fail(`${key} is ${found}, expected ${expected}`);
     }
     await engine.close();
   });
 });
 
-test("a thread that ends while it reads gives back its part of the cache", async () => {
+test("a thread that is terminated while reading releases its part of the cache", async () => {
   await inTempDir(async (dir) => {
     const cacheBytes = 2 ** 20;
     const engine = await openStore(dir, cacheBytes, 4096);
@@ -142,7 +146,7 @@ test("a thread that ends while it reads gives back its part of the cache", async
     for (let round = 0; round < 4; round++) {
       const shared = { engine: "lsm", handle, keys: KEYS, seed: round, versions, stop };
       const worker = await start(FOLLOWER, { ...shared, images, place: 0 });
-      expect(cachedBytes(), "the shared blocks").toBeGreaterThan(cacheBytes / 2);
+      expect(cachedBytes(), "the shared block cache is allocated").toBeGreaterThan(cacheBytes / 2);
       expect(cachedBytes()).toBeLessThanOrEqual(cacheBytes);
       await worker.terminate();
       await until(() => cachedBytes() < cacheBytes / 2);

@@ -1,5 +1,5 @@
-// A program for process-limits.test.ts. It fills stores, and checks every key: from an attached
-// thread while the store is compacted, and after reopening. It prints "ok" at the end.
+// A child program for process-limits.test.ts. It fills stores and checks every key, both from an
+// attached thread during a compaction and after reopening. It prints "ok" on success.
 
 import assert from "node:assert";
 import { once } from "node:events";
@@ -19,7 +19,7 @@ export interface LimitedTask {
   readonly filesMin?: number;
 }
 
-/** 1,000 bytes, which LZ4 compresses to about 800. */
+/** Returns 1,000 bytes, which LZ4 compresses to about 800. */
 function makeValue(key: number): Uint8Array {
   const random = new Random(key + 1);
   const value = new Uint8Array(1000);
@@ -47,7 +47,7 @@ async function fill(task: LimitedTask, engine: Engine): Promise<void> {
   const worker = new Worker(new URL(import.meta.url), { workerData: data });
   const ended = once(worker, "exit");
   await once(worker, "message");
-  // This removes the files that the thread reads.
+  // Overwriting and compacting removes the files that the thread is reading.
   for (let key = 0; key < keys; key += 2) await engine.put(Buffer.from(`k${key}`), makeValue(key));
   await engine.compact!();
   worker.postMessage("compacted");

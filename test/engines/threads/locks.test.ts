@@ -1,4 +1,5 @@
-// Goal: a thread that lets go of a store takes none of the locks along that keep others out.
+// Goal: when an attached thread detaches from a store, the file locks that exclude other processes
+// stay in place.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -8,22 +9,25 @@ import { hasProc } from "../../skips/skips.ts";
 import { inTempDir } from "../support/stores.ts";
 import { attachIdle } from "./idle-thread.ts";
 
-test.skipIf(!hasProc()).each(["sqlite", "lmdb", "leveldb"])("%s (needs /proc)", async (name) => {
-  await inTempDir(async (dir) => {
-    const engine = await openEngine(name, { dir });
-    const locked = (): string[] => {
-      const locks = fs.readFileSync("/proc/locks", "utf8");
-      const folder = path.join(dir, "data");
-      const isLocked = (file: string) =>
-        locks.includes(`:${fs.statSync(`${folder}/${file}`).ino} `);
-      return fs.readdirSync(folder).filter(isLocked);
-    };
-    await engine.put(new Uint8Array([1]), new Uint8Array([1]));
-    const before = locked();
-    expect(before).not.toEqual([]);
-    const letGo = await attachIdle(engine);
-    await letGo();
-    expect(locked()).toEqual(before);
-    await engine.close();
-  });
-});
+test.skipIf(!hasProc()).each(["sqlite", "lmdb", "leveldb"])(
+  "%s keeps its file locks when a thread detaches (needs /proc)",
+  async (name) => {
+    await inTempDir(async (dir) => {
+      const engine = await openEngine(name, { dir });
+      const locked = (): string[] => {
+        const locks = fs.readFileSync("/proc/locks", "utf8");
+        const folder = path.join(dir, "data");
+        const isLocked = (file: string) =>
+          locks.includes(`:${fs.statSync(`${folder}/${file}`).ino} `);
+        return fs.readdirSync(folder).filter(isLocked);
+      };
+      await engine.put(new Uint8Array([1]), new Uint8Array([1]));
+      const before = locked();
+      expect(before).not.toEqual([]);
+      const letGo = await attachIdle(engine);
+      await letGo();
+      expect(locked()).toEqual(before);
+      await engine.close();
+    });
+  },
+);

@@ -1,5 +1,5 @@
-// Goal: the writes of an attached thread join the commits of a busy owner, keep their order beside
-// messages, and get their errors.
+// Goal: writes that an attached thread posts to its mailbox join the commits of a busy owner
+// thread, stay in order with writes sent as messages, and receive their errors.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -15,7 +15,7 @@ import { inTempDir } from "../support/stores.ts";
 import type { WriterData, WriterStep } from "./writer.ts";
 
 const WRITER = new URL("./writer.ts", import.meta.url);
-/** More than a mailbox holds. */
+/** A value that is too large for the mailbox. */
 const LARGE = "x".repeat(300_000);
 
 async function withEngine(
@@ -29,15 +29,18 @@ async function withEngine(
   });
 }
 
-/** Starts the steps in another thread. `ends` tells how its writes ended, in that order. */
+/**
+ * Runs the steps in another thread. `outcomes` lists the outcome of each write, in completion
+ * order.
+ */
 async function startWriter(engine: Engine, steps: readonly WriterStep[]) {
   const sent = new Int32Array(new SharedArrayBuffer(4));
   const workerData: WriterData = { engine: engine.name, handle: engine.share!(), steps, sent };
   const worker = new Worker(WRITER, { workerData, trackUnmanagedFds: false });
   await once(worker, "message");
-  const ends = once(worker, "message").then(([lines]) => lines as string[]);
+  const outcomes = once(worker, "message").then(([lines]) => lines as string[]);
   worker.postMessage("go");
-  return { ends, blockUntilSent: () => Atomics.wait(sent, 0, 0) };
+  return { outcomes, blockUntilSent: () => Atomics.wait(sent, 0, 0) };
 }
 
 async function textOf(engine: Engine, key: string): Promise<string | undefined> {
@@ -46,28 +49,28 @@ async function textOf(engine: Engine, key: string): Promise<string | undefined> 
 }
 
 describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
-  test("a commit takes in posted writes, without a turn of the event loop", async () => {
+  test("a commit includes posted writes, without waiting for an event-loop tick", async () => {
     await withEngine(name, {}, async (engine) => {
-      const writer = await startWriter(engine, [{ put: "there", value: "1" }, "turn"]);
+      const writer = await startWriter(engine, [{ put: "there", value: "1" }, "tick"]);
       writer.blockUntilSent();
       const { writes } = engine.stats();
       await engine.put(Buffer.from("here"), Buffer.from("1"));
       expect(await textOf(engine, "there")).toBe("1");
       expect(engine.stats().writes).toBe(writes! + 1);
-      expect(await writer.ends).toEqual(["0"]);
+      expect(await writer.outcomes).toEqual(["0"]);
     });
   });
 
-  test("writes by mailbox and by message take effect and end in their order", async () => {
+  test("writes by mailbox and by message are applied and acknowledged in order", async () => {
     await withEngine(name, {}, async (engine) => {
       const writer = await startWriter(engine, [
-        ...[{ put: "a", value: "posted" }, "turn" as const],
-        ...[{ put: "a", value: "gathered" }, { put: "b", value: "gathered" }, "turn" as const],
+        ...[{ put: "a", value: "posted" }, "tick" as const],
+        ...[{ put: "a", value: "gathered" }, { put: "b", value: "gathered" }, "tick" as const],
         { put: "b", value: "batch", isBatch: true },
-        ...[{ put: "c", value: LARGE }, "turn" as const],
+        ...[{ put: "c", value: LARGE }, "tick" as const],
       ]);
       writer.blockUntilSent();
-      expect(await writer.ends).toEqual(["0", "1", "2", "3", "4"]);
+      expect(await writer.outcomes).toEqual(["0", "1", "2", "3", "4"]);
       const values = await Promise.all(["a", "b", "c"].map((key) => textOf(engine, key)));
       expect(values).toEqual(["gathered", "batch", LARGE]);
     });
@@ -77,14 +80,15 @@ describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
     await withEngine(name, { durability: "sync" }, async (engine) => {
       const { syncs } = engine.stats();
       const steps = ["a", "b", "c"].map((put) => ({ put, value: "1" }));
-      await (await startWriter(engine, steps)).ends;
+      await (await startWriter(engine, steps)).outcomes;
       expect(engine.stats().syncs).toBe(syncs! + 3);
     });
   });
 });
 
-test("a message that is read before the notice of the mailbox does not overtake it", async () => {
-  // Only the first notice arrives: that of the empty write with which a thread attaches.
+test("a message that arrives before the mailbox notification does not overtake it", async () => {
+  // Deliver only the first notification, which is for the empty write that a thread sends to
+  // attach.
   const watch = vi.spyOn(Mailbox.prototype, "watch");
   watch.mockImplementation(async function (this: Mailbox, look) {
     await Atomics.waitAsync(new Int32Array(this.memory), 0, 0).value;
@@ -92,16 +96,16 @@ test("a message that is read before the notice of the mailbox does not overtake 
   });
   onTestFinished(() => watch.mockRestore());
   await withEngine("hashlog", {}, async (engine) => {
-    const { ends } = await startWriter(engine, [
-      ...[{ put: "a", value: "posted" }, "turn" as const],
+    const { outcomes } = await startWriter(engine, [
+      ...[{ put: "a", value: "posted" }, "tick" as const],
       { put: "a", value: "batch", isBatch: true },
     ]);
-    expect(await ends).toEqual(["0", "1"]);
+    expect(await outcomes).toEqual(["0", "1"]);
     expect(await textOf(engine, "a")).toBe("batch");
   });
 });
 
-test("a write that fails at once or later gets its error, and the next one works", async () => {
+test("a write receives its synchronous or asynchronous error, and later writes work", async () => {
   await withEngine("hashlog", {}, async (engine) => {
     vi.spyOn(engine, "put")
       .mockImplementationOnce(() => {
@@ -110,19 +114,19 @@ test("a write that fails at once or later gets its error, and the next one works
       .mockRejectedValueOnce(new EngineError("ENGINE_IO", "planted"));
     const steps = ["1", "2", LARGE, "4"].flatMap((value) => [
       { put: "a", value },
-      "answers" as const,
+      "awaitWrites" as const,
     ]);
-    const { ends } = await startWriter(engine, steps);
-    expect(await ends).toEqual(["0 ENGINE_READ_ONLY", "1 ENGINE_IO", "2", "3"]);
+    const { outcomes } = await startWriter(engine, steps);
+    expect(await outcomes).toEqual(["0 ENGINE_READ_ONLY", "1 ENGINE_IO", "2", "3"]);
     expect(await textOf(engine, "a")).toBe("4");
   });
 });
 
-test("writes of one turn that fail in both ways leave no rejection unhandled", async () => {
+test("a rejection and a throw in the same tick leave no unhandled rejection", async () => {
   await withEngine("hashlog", {}, async (engine) => {
     const error = new EngineError("ENGINE_NO_SPACE", "planted");
     const { put } = engine;
-    // A mock would handle the rejection itself.
+    // Do not use a vitest mock here, because it would handle the rejection itself.
     engine.put = () => {
       engine.put = () => {
         engine.put = put;
@@ -131,23 +135,23 @@ test("writes of one turn that fail in both ways leave no rejection unhandled", a
       return Promise.reject(error);
     };
     const steps = ["a", "b"].map((key) => ({ put: key, value: "1" }));
-    const { ends } = await startWriter(engine, steps);
-    expect(await ends).toEqual(["0 ENGINE_NO_SPACE", "1 ENGINE_NO_SPACE"]);
+    const { outcomes } = await startWriter(engine, steps);
+    expect(await outcomes).toEqual(["0 ENGINE_NO_SPACE", "1 ENGINE_NO_SPACE"]);
   });
 });
 
-test("many writes of one turn do not get a larger memtable in lsm", async () => {
+test("many writes in one tick do not make lsm allocate an oversized memtable", async () => {
   const memtableBytes = 2 ** 18;
   await withEngine("lsm", { settings: { memtableBytes } }, async (engine) => {
     const steps = Array.from({ length: 300 }, (_, i) => ({ put: `${i}`, value: "v".repeat(1000) }));
     const made = vi.spyOn(LogImage, "allocate");
-    await (await startWriter(engine, steps)).ends;
+    await (await startWriter(engine, steps)).outcomes;
     expect(made.mock.calls).toEqual([[memtableBytes]]);
     made.mockRestore();
   });
 });
 
-test("a late notice of the answer before does not end the wait for this one", async () => {
+test("a late notification for the previous batch does not end the wait for the next", async () => {
   const sender = new Mailbox();
   const owner = new Mailbox(sender.memory);
   const batch = new WriteBatch().put(Buffer.from("key"), Buffer.from("value")).pack();
@@ -156,7 +160,7 @@ test("a late notice of the answer before does not end the wait for this one", as
   owner.acknowledge();
   sender.post(batch);
   const answered = sender.waitForAcknowledgement().then(() => sender.isAcknowledged);
-  // The owner has not taken the second batch, so this repeats the first answer.
+  // The owner has not taken the second batch yet, so this repeats the first acknowledgement.
   owner.acknowledge();
   await yieldToEventLoop();
   await yieldToEventLoop();

@@ -1,21 +1,22 @@
 // A model checker for one writer and one reader of shared memory. Importing it replaces the typed
-// arrays and `Atomics` of this thread, so it runs in a worker of its own, before any engine loads.
+// arrays and `Atomics` of the current thread, so it must run in its own worker, before any engine
+// is loaded.
 //
 // Steps:
-//  1. `record` runs the writer once, and numbers its stores and messages.
-//  2. `explore` runs the reader again and again. Each load is a choice among the stores that the
-//     memory model lets it see, and every combination of choices is tried.
+//  1. `record` runs the writer once, and timestamps its stores and messages.
+//  2. `explore` runs the reader repeatedly. Each load chooses among the stores that the memory
+//     model allows it to see, and every combination of choices is tried.
 //
-// The rules for "arm64" are those of ECMAScript, which allow more than any processor does:
-//  - A load sees the last store that happens before it, or any later one.
-//  - An atomic load of an atomic store, or a received message, makes all that the writer did before
-//    happen before the reader's next step.
-//  - A read-modify-write of the reader happens before the writer's next one of that word, so the
-//    reader's earlier loads cannot have seen anything that the writer stored afterwards.
-// For "x64" every load acts as an atomic one, which gives all interleavings in program order.
+// The rules for "arm64" are those of ECMAScript, which are weaker than those of any processor:
+//  - A load sees the last store that happens before it, or any later store.
+//  - After an atomic load of an atomic store, or after a message is received, all earlier steps of
+//    the writer happen before the reader's next step.
+//  - A read-modify-write by the reader happens before the writer's next read-modify-write of that
+//    word, so the reader's earlier loads cannot have seen anything that the writer stored later.
+// For "x64", every load acts as an atomic load, which yields all interleavings in program order.
 //
-// Only the first attempt of each read is explored fully, which keeps the number of runs small. In
-// later attempts the writer either stays within its change, or has finished.
+// To keep the number of runs small, only the first attempt of each read is explored fully. In later
+// attempts, the writer is either still in the middle of its update or has finished.
 
 import assert from "node:assert";
 import fs from "node:fs";
@@ -36,12 +37,18 @@ const architecture = workerData as Architecture;
 const realArchitecture = process.arch;
 Object.defineProperty(process, "arch", { value: architecture });
 
-/** Call it once seqlock.ts has loaded, since native modules choose their binary by this name. */
+/**
+ * Restores `process.arch`. Call this once seqlock.ts has loaded, because native modules use the
+ * value to select their binary.
+ */
 export function restoreArchitecture(): void {
   Object.defineProperty(process, "arch", { value: realArchitecture });
 }
 
-/** A version is loaded before and after the data, and a word of data once for each field. */
+/**
+ * In one read attempt, a version is loaded before and after the data, and a data word is loaded
+ * once for each field in it.
+ */
 const LOADS_PER_ATTEMPT = { plain: 4, atomic: 2, rmw: 2 };
 const NativeWords = Uint32Array;
 const targets = new WeakMap<object, View>();
@@ -49,7 +56,10 @@ const targets = new WeakMap<object, View>();
 let history = new Map<ArrayBufferLike, Map<number, Store[]>>();
 let mode: "native" | "record" | "replay" = "native";
 let clock = 0;
-/** Noted instead of thrown, since readers catch errors and try again. */
+/**
+ * An unmodelled method that was called. It is recorded, not thrown, because readers catch errors
+ * and retry.
+ */
 let missingMethod: string | undefined;
 
 /** The state of one run of the reader. */
@@ -68,20 +78,23 @@ function newRun(path: { taken: number; count: number }[]) {
   };
 }
 
-/** Returns one of the options; over all runs, each of them. */
+/** Returns one of the options. Across all runs of `explore`, every option is returned. */
 export function choose<T>(options: readonly T[]): T {
   if (options.length === 1) return options[0]!;
   run.path[run.depth] ??= { taken: 0, count: options.length };
   return options[run.path[run.depth++]!.taken]!;
 }
 
-/** Makes the writer's steps up to `time` happen before the reader's next; returns the new limit. */
+/**
+ * Makes the writer's steps up to `time` happen before the reader's next step, and returns the new
+ * synchronized time.
+ */
 export function synchronize(time: number): number {
   run.synchronizedTime = Math.max(run.synchronizedTime, time);
   return run.synchronizedTime;
 }
 
-/** Returns the time of an event of the writer, such as a message; 0 before `record`. */
+/** Returns the timestamp for an event of the writer, such as a message; 0 outside `record`. */
 export function timestamp(): number {
   return mode === "record" ? ++clock : 0;
 }
@@ -125,7 +138,7 @@ function wordIndex(view: View, index: number): number {
 }
 
 function store<T>(view: View, index: number, access: Access, change: () => T): T {
-  // No other thread reads what the reader stores.
+  // The reader's stores are ignored, because no other thread reads them.
   if (mode === "replay") return undefined as T;
   if (mode === "native") return change();
   const at = wordIndex(view, index);
@@ -145,7 +158,9 @@ function element(view: View, index: number, { word }: Store): number {
   return view instanceof NativeWords ? word : word | 0;
 }
 
-/** `expected` is that of a compare-and-exchange, which writes only if it finds this value. */
+/**
+ * `expected` is the operand of a compare-and-exchange, which writes only if it finds that value.
+ */
 function load(view: View, index: number, access: Access, expected?: number): number {
   const stores = mode === "replay" && history.get(view.buffer)?.get(wordIndex(view, index));
   if (!stores || index >= view.length) return view[index]!;
@@ -158,7 +173,7 @@ function load(view: View, index: number, access: Access, expected?: number): num
       const next = all[i + 1];
       return value(it) !== expected || next?.access !== "rmw" || run.latestTime < next.time;
     });
-    // All failures lead to a retry, so the first stands for the others.
+    // Every failed exchange leads to a retry, so it is enough to explore the first.
     visible = visible.slice(0, visible.findIndex((it) => value(it) !== expected) + 1 || undefined);
   }
   const count = (run.loads.get(stores) ?? 0) + 1;
@@ -186,7 +201,7 @@ function storePlain(view: View, index: number, value: number): void {
   });
 }
 
-/** Bulk operations become accesses of single words or elements, in ascending order. */
+/** Wraps a bulk method as accesses to single words or elements, in ascending order. */
 function bulkMethod(view: View, name: string | symbol): unknown {
   if (name === "subarray") return (from?: number, to?: number) => wrap(view.subarray(from, to));
   if (name === "set" && mode === "record") {
@@ -240,7 +255,8 @@ for (const name of ["Uint8Array", "Uint32Array", "Int32Array"] as const) {
 const { copy } = Buffer.prototype;
 Buffer.prototype.copy = function (this: Buffer, to: Uint8Array, at = 0, start = 0, end?: number) {
   if (!targets.has(this) && !targets.has(to)) return copy.call(this, to, at, start, end);
-  // Only a torn length makes a reader copy this much, and the versions of its bytes are too many.
+  // A reader only copies this much after reading a torn length, and there are too many versions of
+  // those bytes to explore.
   if (mode === "replay") return copy.call(unwrap(this), to, at, start, end);
   const source = this.subarray(start, end);
   to.set(source, at);

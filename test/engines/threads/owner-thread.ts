@@ -1,4 +1,4 @@
-// Opens engines for the thread of the tests, which attaches to them.
+// A worker thread that opens and owns engines, so that the test's thread can attach to them.
 
 import { parentPort } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";

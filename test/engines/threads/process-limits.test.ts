@@ -1,5 +1,5 @@
-// Goal: the engines and their threads work under the limits of shared servers, and however Node was
-// started. Method: a process under each condition.
+// Goal: the engines and their threads work under the resource limits of shared servers, and with
+// any way of starting Node. Method: run a child process under each condition.
 
 import { spawnSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
@@ -9,7 +9,7 @@ import type { LimitedTask } from "./limited-program.ts";
 
 const PROGRAM = "./test/engines/threads/limited-program.ts";
 
-/** Runs the program after the commands of `setup`, and returns its stderr. */
+/** Runs the program after the shell commands in `setup`, and returns its stderr. */
 function run(setup: string, task: Omit<LimitedTask, "dir">, args = [PROGRAM]): Promise<string> {
   return inTempDir(async (dir) => {
     const env = { ...process.env, LIMITED_TASK: JSON.stringify({ ...task, dir }) };
@@ -27,7 +27,7 @@ test.each([
   ["lsm", { memtableBytes: 262_144, tableBytes: 16_384, levelBaseBytes: 2 ** 20 }],
   ["hashlog", { segmentSizeBytes: 65_536 }],
   ["memory", { memoryBytes: 65_536, fileSizeBytes: 65_536 }],
-])("%s has more files than ulimit -n allows", async (name, settings) => {
+])("%s works with more files than ulimit -n allows to be open", async (name, settings) => {
   const task = { name, settings, keys: 9000, cacheBytes: 2 ** 20, attaches: true, filesMin: 128 };
   await run("ulimit -n 128", task);
 });
@@ -35,7 +35,7 @@ test.each([
 const FLUSHING = { name: "lsm", keys: 2000, cacheBytes: 2 ** 20 };
 
 // macOS does not enforce this limit, and ringbench reads it from /proc.
-describe.skipIf(!hasProc())("with little address space (needs /proc)", () => {
+describe.skipIf(!hasProc())("with limited address space (needs /proc)", () => {
   test.each([6, 16, 32, 64])(
     "lsm flushes on a worker thread under ulimit -v of %i GB",
     async (gb) => {
@@ -43,7 +43,7 @@ describe.skipIf(!hasProc())("with little address space (needs /proc)", () => {
     },
   );
 
-  test.each([8, 18])("lsm warns, and works, if %i GB are too few for its threads", async (gb) => {
+  test.each([8, 18])("lsm warns but works if %i GB is too little for its threads", async (gb) => {
     const setup = `ulimit -v ${gb * 1e6} && export NODE_DISABLE_COMPILE_CACHE=1`;
     expect(await run(setup, { ...FLUSHING, stores: 4 })).toContain("raise ulimit -v");
   });
@@ -53,6 +53,6 @@ test.each([
   ["true", ["--input-type=module"]],
   ["true", ["--input-type", "commonjs", "--max-old-space-size=1000"]],
   ["export NODE_OPTIONS=--input-type=module", []],
-])("lsm flushes in a program from a string: %s, %j", async (setup, flags) => {
+])("lsm flushes in a program started with -e: %s, %j", async (setup, flags) => {
   expect(await run(setup, FLUSHING, [...flags, "-e", `import("${PROGRAM}")`])).toBe("");
 });

@@ -1,4 +1,5 @@
-// The worker of races.test.ts: runs the real writers and readers under the memory model.
+// The worker thread of races.test.ts. It runs the real writers and readers under the model checker
+// in memory-model.ts.
 
 import "./memory-model.ts";
 import assert from "node:assert";
@@ -22,12 +23,12 @@ import {
   timestamp,
 } from "./memory-model.ts";
 
-/** Keys and their new values, in Latin-1; null deletes. */
+/** Keys and their new values, in Latin-1. A null value is a delete. */
 export type Writes = Readonly<Record<string, string | null>>;
 
 export interface Step {
   readonly writes: Writes;
-  /** Without it the writes are made one by one. */
+  /** How the writes are submitted. By default they are made one at a time. */
   readonly by?: "batch" | "failed batch" | "mailbox";
 }
 
@@ -42,7 +43,10 @@ export interface Scenario {
 export interface Outcome {
   /** The number of steps that were acknowledged before the reader began. */
   readonly acknowledged: number;
-  /** The values of each read. It ends early where the reader had to ask the owner. */
+  /**
+   * The values returned by each read. The list ends early if the reader had to fall back to a
+   * request to the owner.
+   */
   readonly values: readonly (readonly (string | null)[])[];
   readonly error?: string;
 }
@@ -64,7 +68,7 @@ function toBatch(writes: Writes): WriteBatch {
   return batch;
 }
 
-/** The owner's end of a channel, which keeps the news with their times. */
+/** The owner's end of a message channel, which records each update with its timestamp. */
 class RecordingPort extends EventEmitter {
   readonly messages: { time: number; news: unknown }[] = [];
 
@@ -194,7 +198,7 @@ function sharedIndex(): KeyIndex {
   return index;
 }
 
-/** Single structures, where checks in the layers above would hide a race. */
+/** Checks of individual data structures, whose races could be masked by checks in higher layers. */
 const PROTOCOLS = {
   async "index entry"() {
     const index = sharedIndex();
@@ -222,7 +226,7 @@ const PROTOCOLS = {
   },
 
   async "block cache"() {
-    // One set of eight frames, so the later blocks replace all earlier ones.
+    // The cache has one set of eight frames, so the later blocks replace all earlier ones.
     const blocks = SharedBlocks.ofSize(300, 4)!;
     const add = (block: number) => blocks.add(1, block, toBytes(`b${block}`));
     for (let block = 0; block < 8; block++) add(block);

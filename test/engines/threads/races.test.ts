@@ -35,7 +35,7 @@ const SCENARIOS: Record<string, Scenario> = {
     steps: [{ writes: { k: "B" }, by: "mailbox" }],
     reads: [["k"]],
   },
-  "a write to new pages and memtables": {
+  "a write that allocates new pages and memtables": {
     before: {},
     steps: [{ writes: { x: LARGE + LARGE, k: "a" } }],
     reads: [["k"]],
@@ -44,14 +44,14 @@ const SCENARIOS: Record<string, Scenario> = {
     before: { k: "a" },
     steps: [
       { writes: { l: "B", k: "B" }, by: "failed batch" },
-      // As a length in a header, these bytes are close to 4 GiB.
+      // If misread as a length in a record header, these bytes mean almost 4 GiB.
       { writes: { m: "\xf0".repeat(60) } },
     ],
     reads: [["k"]],
   },
 };
 
-/** Returns the successive contents of the store, and which of them each step ends with. */
+/** Returns the successive states of the store, and the index of the state after each step. */
 function listStates({ before, steps }: Scenario): { states: Writes[]; ends: number[] } {
   const states = [before];
   const ends = [0];
@@ -65,7 +65,9 @@ function listStates({ before, steps }: Scenario): { states: Writes[]; ends: numb
   return { states, ends };
 }
 
-/** Each read sees one state: none older than an acknowledged write, or than the read before. */
+/**
+ * Checks that each read sees a single state, no older than any acknowledged write or earlier read.
+ */
 function isLinearizable(scenario: Scenario, { acknowledged, values, error }: Outcome): boolean {
   const { states, ends } = listStates(scenario);
   let oldest = ends[acknowledged]!;
@@ -92,7 +94,7 @@ describe.each<Architecture>(["x64", "arm64"])("%s", (architecture) => {
     return results;
   }
 
-  test("the words of an index entry belong to one write", async () => {
+  test("the fields of an index entry always come from the same write", async () => {
     const results = await explore({ protocol: "index entry" });
     expect(results).toEqual(["1,100,5", "1,200,7", "1,300,5", "2,100,9", "retry"]);
   });
@@ -106,20 +108,23 @@ describe.each<Architecture>(["x64", "arm64"])("%s", (architecture) => {
     expect(results).toEqual(["0: absent", "0: b0", "10: absent", "10: b10"]);
   });
 
-  test("a posted batch is complete", async () => {
+  test("a batch taken from the mailbox is complete", async () => {
     expect(await explore({ protocol: "mailbox" })).toEqual(["empty", "k=v"]);
   });
 
   describe.each(["hashlog", "memory", "lsm"])("%s", (engine) => {
-    test.each(Object.entries(SCENARIOS))("reads during %s", async (_, scenario) => {
-      await inTempDir(async (dir) => {
-        const results = await explore({ engine, dir, scenario });
-        const outcomes = results.map((text) => JSON.parse(text) as Outcome);
-        expect(outcomes.filter((it) => !isLinearizable(scenario, it))).toEqual([]);
-        // A reader that always asked the owner would pass the check above.
-        const last = outcomes.filter((it) => it.acknowledged === scenario.steps.length);
-        expect(last.map(({ values }) => values.length)).toEqual([scenario.reads.length]);
-      });
-    });
+    test.each(Object.entries(SCENARIOS))(
+      "reads are linearizable during %s",
+      async (_, scenario) => {
+        await inTempDir(async (dir) => {
+          const results = await explore({ engine, dir, scenario });
+          const outcomes = results.map((text) => JSON.parse(text) as Outcome);
+          expect(outcomes.filter((it) => !isLinearizable(scenario, it))).toEqual([]);
+          // A reader that always fell back to the owner would pass the check above trivially.
+          const last = outcomes.filter((it) => it.acknowledged === scenario.steps.length);
+          expect(last.map(({ values }) => values.length)).toEqual([scenario.reads.length]);
+        });
+      },
+    );
   });
 });

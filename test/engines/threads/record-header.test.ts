@@ -1,4 +1,4 @@
-// Goal: even if an index entry is wrong, an attached thread returns no bytes of another record.
+// Goal: an attached thread never returns bytes of another record, even if an index entry is wrong.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,7 +26,7 @@ const OTHER = append(RecordKind.put, Buffer.from("kez"), "xyz");
 const DELETE = append(RecordKind.delete, KEY, "");
 
 class Reader extends LogReader {
-  /** Reads the key while its index entry has this offset and length. */
+  /** Reads the key through an index entry with the given offset and length. */
   readAt(source: string, offset: number, valueLength: number): string {
     const index = new KeyIndex();
     index.entries.set(index.insert(KEY), 1, offset, valueLength);
@@ -41,13 +41,13 @@ class Reader extends LogReader {
   }
 }
 
-describe.each(["the tail", "a file"])("from %s", (source) => {
+describe.each(["the tail", "a file"])("a read from %s", (source) => {
   test.each([
-    ["the right record", OWN, 3, "abc"],
-    ["a length that reaches into the next record", OWN, 20, "retry"],
-    ["a length that differs only within the padding", OWN, 2, "retry"],
-    ["a record of another key", OTHER, 3, "retry"],
-    ["a delete", DELETE, 0, "retry"],
+    ["returns the value if the index entry is correct", OWN, 3, "abc"],
+    ["retries if the length extends into the next record", OWN, 20, "retry"],
+    ["retries if the length differs only within the padding", OWN, 2, "retry"],
+    ["retries if the record belongs to another key", OTHER, 3, "retry"],
+    ["retries if the record is a delete", DELETE, 0, "retry"],
   ])("%s", async (_, offset, valueLength, expected) => {
     await inTempDir(async (dir) => {
       fs.writeFileSync(path.join(dir, FILE.name), LOG.bytes);

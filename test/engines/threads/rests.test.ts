@@ -1,4 +1,5 @@
-// Goal: the thread of lsm rests between the steps of a job while work is spread, and only then.
+// Goal: the lsm worker thread pauses between the steps of a job only while background work is
+// throttled (`Pace.spread`).
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -12,7 +13,10 @@ import { bytes, inTempDir } from "../support/stores.ts";
 
 const VALUE = new Uint8Array(1000);
 
-/** Flushes 16 MB, which has 60 places for a rest, and keeps looking for a thread that waits. */
+/**
+ * Flushes 16 MB, which gives 60 opportunities to pause, and returns whether the thread was ever
+ * found waiting.
+ */
 async function restsAt(dir: string, paceOfJob: Pace): Promise<boolean> {
   const image = LogImage.allocate(2 ** 24);
   let endOffset = LOG_HEADER_BYTES;
@@ -50,8 +54,8 @@ async function restsAt(dir: string, paceOfJob: Pace): Promise<boolean> {
 }
 
 it.each([
-  ["rests while work is spread", Pace.spread, true],
-  ["does not rest at full pace", Pace.full, false],
-])("the thread %s", async (_name, pace, rests) => {
+  ["pauses while work is throttled", Pace.spread, true],
+  ["does not pause at full speed", Pace.full, false],
+])("the worker thread %s", async (_name, pace, rests) => {
   await inTempDir(async (dir) => expect(await restsAt(dir, pace)).toBe(rests));
 });

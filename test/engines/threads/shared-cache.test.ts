@@ -1,4 +1,5 @@
-// Goal: what one thread found in its cache, several find in theirs.
+// Goal: data that fits in the cache of a single thread still fits when several threads share the
+// store.
 
 import { expect, test } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
@@ -10,7 +11,7 @@ import { attachIdle } from "./idle-thread.ts";
 const KEYS = 2000;
 const keyOf = (i: number) => Buffer.from(`key${i}`);
 
-/** The share of blocks that were cached while every key was read. */
+/** Reads every key, and returns the hit rate of the block cache. */
 async function hitsOfAll(engine: Engine): Promise<number> {
   const before = engine.stats();
   for (let i = 0; i < KEYS; i++) await engine.get(keyOf(i));
@@ -19,10 +20,10 @@ async function hitsOfAll(engine: Engine): Promise<number> {
   return hits / (hits + cacheMisses! - before.cacheMisses!);
 }
 
-test.each([100, 1000, 5000])("lsm, values of %i bytes", async (valueBytes) => {
+test.each([100, 1000, 5000])("a shared lsm store caches values of %i bytes", async (valueBytes) => {
   await inTempDir(async (dir) => {
     const settings = { memtableBytes: 2 ** 20 };
-    // All blocks fit into what the threads share, and not into what each has for itself.
+    // All blocks fit in the shared cache, but would not fit in a per-thread part of it.
     const cacheBytes = 2 * settings.memtableBytes + 3.5 * KEYS * (valueBytes + 100);
     const engine = await openEngine("lsm", { dir, settings, cacheBytes });
     const random = new Random(1);
@@ -33,7 +34,7 @@ test.each([100, 1000, 5000])("lsm, values of %i bytes", async (valueBytes) => {
     await engine.compact();
     const letGo = await attachIdle(engine);
     await hitsOfAll(engine);
-    // Sets are not all equally full.
+    // A few misses remain, because the cache's sets do not fill evenly.
     expect(await hitsOfAll(engine)).toBeGreaterThan(0.98);
     await letGo();
     await engine.close();

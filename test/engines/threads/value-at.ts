@@ -1,9 +1,9 @@
-/** What a key has at a version; its length changes too. */
+/** Returns the value of a key at a version. The length also varies with the version. */
 export function valueAt(key: number, version: number): string {
   return `${version} `.padEnd(40 + ((key + 7 * version) % 50), "x");
 }
 
-/** Keys in the order of their numbers. */
+/** Creates a key whose byte order matches the order of the numbers. */
 export function ascending(key: number): Buffer {
   return Buffer.from(`key${1_000_000 + key}`);
 }

@@ -1,4 +1,4 @@
-// A thread that attaches to an engine, writes as a script says, and tells how its writes ended.
+// A thread that attaches to an engine, runs a script of writes, and reports their outcomes.
 
 import { once } from "node:events";
 import { parentPort, workerData } from "node:worker_threads";
@@ -9,15 +9,15 @@ import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
 
 export type WriterStep =
   | { readonly put: string; readonly value: string; readonly isBatch?: true }
-  /** Lets the writes so far leave, or waits for their answers. */
-  | "turn"
-  | "answers";
+  /** `tick` yields so that the pending writes are sent; `awaitWrites` waits for their results. */
+  | "tick"
+  | "awaitWrites";
 
 export interface WriterData {
   readonly engine: string;
   readonly handle: EngineHandle;
   readonly steps: readonly WriterStep[];
-  /** Becomes 1 when the steps are done. */
+  /** Set to 1 when all steps have run. */
   readonly sent: Int32Array<SharedArrayBuffer>;
 }
 
@@ -29,8 +29,8 @@ await once(parentPort!, "message");
 const ends: string[] = [];
 const writes: Promise<unknown>[] = [];
 for (const step of steps) {
-  if (step === "turn") await yieldToEventLoop();
-  else if (step === "answers") await Promise.all(writes);
+  if (step === "tick") await yieldToEventLoop();
+  else if (step === "awaitWrites") await Promise.all(writes);
   else {
     const [key, value] = [Buffer.from(step.put), Buffer.from(step.value)];
     const done = step.isBatch

@@ -1,4 +1,5 @@
-// The newest record of a key is found by rank and sequence, also after billions of writes.
+// Goal: the newest record of a key is selected by the rank of its file and then by sequence number,
+// even after billions of writes.
 
 import { expect, test } from "vitest";
 import { NewestRecords } from "../../../engines/verify/newest-records.ts";
@@ -10,14 +11,17 @@ const entry = (sequence: number, value?: string) => ({
   sequence,
 });
 
-test.each([2, 2 ** 24, 2 ** 32 + 1, 2 ** 53 - 1])("sequence %d", (sequence) => {
-  const newest = new NewestRecords();
-  newest.add(entry(sequence - 1, "old"), 0, false);
-  newest.add(entry(sequence, "new"), 0, false);
-  newest.add(entry(sequence), 1, false);
-  newest.markMaybeStale(bytes("k"));
-  expect(newest.find(bytes("k"))).toMatchObject({ rank: 0, sequence, mayBeStale: true });
-  expect(newest.take(entry(sequence - 1, "old"), 0)).toBe(false);
-  expect(newest.take(entry(sequence, "new"), 0)).toBe(true);
-  expect(newest.take(entry(sequence, "new"), 0), "once").toBe(false);
-});
+test.each([2, 2 ** 24, 2 ** 32 + 1, 2 ** 53 - 1])(
+  "selects the newest record at sequence %d",
+  (sequence) => {
+    const newest = new NewestRecords();
+    newest.add(entry(sequence - 1, "old"), 0, false);
+    newest.add(entry(sequence, "new"), 0, false);
+    newest.add(entry(sequence), 1, false);
+    newest.markMaybeStale(bytes("k"));
+    expect(newest.find(bytes("k"))).toMatchObject({ rank: 0, sequence, mayBeStale: true });
+    expect(newest.take(entry(sequence - 1, "old"), 0)).toBe(false);
+    expect(newest.take(entry(sequence, "new"), 0)).toBe(true);
+    expect(newest.take(entry(sequence, "new"), 0), "a record is taken only once").toBe(false);
+  },
+);

@@ -1,6 +1,6 @@
-// Goal: what is sound in a damaged store comes into a new one, and every key that is missing there,
-// or older, is named. Method: stores of several files whose records are known, damaged in each kind
-// of file, and compared with what they had.
+// Goal: a repair copies all intact records of a damaged store to a new store, and reports every key
+// that is missing or stale there. Method: build stores of several files with known records, damage
+// each kind of file, and compare the repaired store with the original.
 
 import path from "node:path";
 import { describe, expect, test } from "vitest";
@@ -20,7 +20,7 @@ const OUT = "/repaired";
 const KEYS = 150;
 const ROUNDS = 3;
 
-/** `lsm` keeps those of odd keys in value files. */
+/** The values of odd keys are large enough for `lsm` to store them in value files. */
 const valueAt = (key: number, round: number): string =>
   `${key} ${round} ${"v".repeat(key % 2 === 0 ? 290 : 300)}`;
 
@@ -31,7 +31,9 @@ interface Filled {
   readonly expected: Map<string, string>;
 }
 
-/** Each key written three times, every tenth deleted; closed, or as a killed process left it. */
+/**
+ * Writes each key three times and deletes every tenth, then closes the store or kills the process.
+ */
 async function filled(module: EngineModule, isClosed: boolean): Promise<Filled> {
   const disk = new MemoryDisk();
   const settings = smallFiles(module);
@@ -52,7 +54,10 @@ interface RepairFacts {
   readonly isRestarted?: boolean;
 }
 
-/** Repairs the files, and returns what was saved. Checks what is true of every repair. */
+/**
+ * Repairs the files, checks the invariants of every repair, and returns the report and the saved
+ * records.
+ */
 async function repaired(
   module: EngineModule,
   files: Files,
@@ -80,7 +85,7 @@ async function repaired(
 
 const texts = (keys: readonly Uint8Array[] = []): string[] => keys.map((key) => text(key)!);
 
-/** The keys whose record was not saved, and that the report does not name. */
+/** Returns the keys whose newest record was not saved, and that the report does not mention. */
 function silent({ losses, older, notes }: RepairedStore, saved: Map<string, string>, was: Filled) {
   const named = new Set([
     ...losses.flatMap(({ lost }) => texts(lost.keys)),
@@ -95,7 +100,7 @@ function silent({ losses, older, notes }: RepairedStore, saved: Map<string, stri
   const keys = new Set([...was.expected.keys(), ...saved.keys()]);
   return [...keys].filter((key) => {
     if (saved.get(key) === was.expected.get(key) || named.has(key)) return false;
-    // Of a table's block only the range of its keys is known, but older values are named.
+    // For a damaged table block the report has only a key range, but stale keys must be listed.
     return saved.has(key) || !isInRange(key);
   });
 }
@@ -106,7 +111,10 @@ function flipped(files: Files, file: string, at: number, mask = 4): Files {
   return new Map(files).set(file, content);
 }
 
-/** The damaged files; a hint may prove that newer records make up for one. */
+/**
+ * Lists the damaged files. Notes count too: a hint file may prove that newer records supersede the
+ * damage, which is then not a loss.
+ */
 const placesOf = ({ losses, notes }: RepairedStore): string[] => [
   ...new Set([...losses, ...notes].map(({ file }) => file)),
 ];
@@ -114,29 +122,32 @@ const placesOf = ({ losses, notes }: RepairedStore): string[] => [
 const isData = (file: string): boolean => /\.(log|snap|sst|val)$/.test(file);
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  test.each([true, false])("a sound store is copied (closed: %s)", async (isClosed) => {
-    const { files, expected } = await filled(module, isClosed);
-    const { report, saved } = await repaired(module, files);
-    expect(saved).toEqual(expected);
-    expect(report).toMatchObject({ losses: [], older: { count: 0 }, suspects: undefined });
-  });
+  test.each([true, false])(
+    "an intact store is copied completely (closed: %s)",
+    async (isClosed) => {
+      const { files, expected } = await filled(module, isClosed);
+      const { report, saved } = await repaired(module, files);
+      expect(saved).toEqual(expected);
+      expect(report).toMatchObject({ losses: [], older: { count: 0 }, suspects: undefined });
+    },
+  );
 
   test.each([false, true])(
-    "zeros in an open log (restarted: %s) cost no more",
+    "zeros in an open log lose only the records in them (restarted: %s)",
     async (restarted) => {
       const was = await filled(module, false);
       const [file, content] = [...was.files].findLast(([name]) => name.endsWith(".log"))!;
       const zeroed = content.slice().fill(0, 1024, 1536);
       const files = new Map(was.files).set(file, zeroed);
       const { report, saved } = await repaired(module, files, { isRestarted: restarted });
-      // Some names were in the zeros.
+      // The zeros also erased some keys, so the report cannot list them.
       expect(report.losses).toMatchObject([{ file, hasNameless: true }]);
       expect(was.expected.size - saved.size).toBeLessThan(20);
       expect(silent(report, saved, was).length).toBeLessThan(20);
     },
   );
 
-  test("a changed byte costs little, and nothing in silence", async () => {
+  test("a changed byte loses few records, and every loss is reported", async () => {
     let damaged = 0;
     for (const isClosed of [true, false]) {
       const was = await filled(module, isClosed);
@@ -150,7 +161,8 @@ describe.each(OWN_ENGINES)("$name", (module) => {
         const { report, saved } = await repaired(module, files);
         const label = `${module.name}, closed: ${isClosed}, seed ${seed}: ${file}, byte ${at}`;
         const wrong = silent(report, saved, was);
-        // A record whose header or key was damaged reads wrong; only its place is told.
+        // If a record's header or key is damaged, its key is unknown, and only its offset is
+        // reported.
         const isValue = was.files.get(file)![at] === "v".charCodeAt(0);
         const isPlaced = report.losses.some(({ file: where, offset, bytes: length }) => {
           return where === file && at >= offset && at < offset + length;
@@ -169,7 +181,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     expect(damaged).toBeGreaterThan(0);
   });
 
-  test("a cut file loses its end only", async () => {
+  test("a truncated file loses only the records after the cut", async () => {
     const was = await filled(module, true);
     for (const file of [...was.files.keys()].filter(isData)) {
       const content = was.files.get(file)!;
@@ -177,13 +189,13 @@ describe.each(OWN_ENGINES)("$name", (module) => {
       const { report, saved } = await repaired(module, files);
       expect(placesOf(report)).toEqual([file]);
       expect(report.recordsFound).toBeGreaterThan(0);
-      // Nothing is left of keys behind the cut, unless a hint has them.
+      // The keys after the cut are unknown, unless a hint file lists them.
       const older = silent(report, saved, was).filter((key) => saved.has(key));
       expect(report.suspects?.atMost ?? 0, file).toBeGreaterThanOrEqual(older.length);
     }
   });
 
-  test("a missing file is named, and values that may be older are counted", async () => {
+  test("a missing file is reported, and possibly stale values are counted", async () => {
     const was = await filled(module, true);
     for (const file of [...was.files.keys()].filter(isData)) {
       const files = new Map(was.files);
@@ -196,7 +208,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     }
   });
 
-  test.each(["MANIFEST", "ENGINE"])("%s is not needed", async (name) => {
+  test.each(["MANIFEST", "ENGINE"])("damage in %s loses no data", async (name) => {
     const was = await filled(module, true);
     const file = path.join(DIR, name);
     for (let at = 0; at < was.files.get(file)!.length; at += 7) {
@@ -207,7 +219,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     }
   });
 
-  test("MANIFEST with a changed byte still tells the lengths of the files", async () => {
+  test("a MANIFEST with a changed byte still provides the file lengths", async () => {
     const was = await filled(module, true);
     const manifest = path.join(DIR, "MANIFEST");
     const last = [...was.files.keys()].findLast((name) => name.endsWith(".log"))!;
@@ -219,7 +231,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     }
   });
 
-  test("of emptied files nothing can be read", async () => {
+  test("emptied files yield no records, and are reported as losses", async () => {
     const { files } = await filled(module, true);
     const mark = path.join(DIR, "ENGINE");
     for (const name of files.keys()) if (name !== mark) files.set(name, new Uint8Array());
@@ -228,7 +240,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     expect(report.losses.length).toBeGreaterThan(0);
   });
 
-  test("without a manifest all values may be older", async () => {
+  test("without a manifest, every value is reported as possibly stale", async () => {
     const was = await filled(module, true);
     const files = new Map(was.files);
     files.delete(path.join(DIR, "MANIFEST"));
@@ -237,7 +249,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     expect(report.older.count).toBe(saved.size);
   });
 
-  test("a lost delete brings a key back by name, or not at all if that is asked for", async () => {
+  test("a key resurrected by a lost delete is reported, or omitted with omitsOlder", async () => {
     const disk = new MemoryDisk();
     const engine = await open(module, DIR, { fileSystem: disk.mount() });
     for (const i of [1, 2]) await engine.put(bytes(`k${i}`), bytes("old"));
@@ -246,20 +258,23 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     disk.kill();
     const file = path.join(DIR, "000001.log");
     const content = disk.files().get(file)!;
-    // The delete is the second last record: 20 bytes of header, and its key.
+    // The delete is the second-to-last record: a 20-byte header followed by its key.
     const at = Buffer.from(content).lastIndexOf("k1") - 3;
     const files = flipped(new Map(disk.files()), file, at);
     const { report, saved } = await repaired(module, files);
     expect([...saved.keys()].sort()).toEqual(["k1", "k2", "k3"]);
     expect(texts(report.older.keys)).toEqual(["k1"]);
-    // The key of the damaged record is not proven, so that of k2 may be meant.
+    // The key in the damaged record cannot be trusted, so the record might have been for k2.
     expect(report.suspects).toMatchObject({ file, count: 1, atMost: 1 });
     const { saved: certain } = await repaired(module, files, { omitsOlder: true });
     expect([...certain.keys()]).toEqual(["k3"]);
   });
 });
 
-/** A closed store with overwrites, deletes, merges and up to three lives. */
+/**
+ * Builds a closed store with overwrites, deletes and compactions, over up to three open-close
+ * cycles.
+ */
 async function randomStore(module: EngineModule, random: Random): Promise<Filled> {
   const disk = new MemoryDisk();
   const below = (bound: number): number => random.nextBelow(bound);
@@ -321,7 +336,7 @@ test.each(OWN_ENGINES)("$name: a damaged manifest hides no other damage", async 
       const wrong = silent(report, saved, was);
       const outdated = wrong.filter((key) => saved.has(key));
       expect(outdated.length, label).toBeLessThanOrEqual(suspects?.atMost ?? 0);
-      // A table tells of its own damage, whatever became of the manifest.
+      // A table records its own key range, so its losses are identified even without the manifest.
       const isTold = file.endsWith(".sst") && damage !== "removed";
       const telling = losses.filter((loss) => !isTold || loss.file !== manifest);
       const isNameless = telling.some(({ hasNameless }) => hasNameless);
@@ -332,12 +347,12 @@ test.each(OWN_ENGINES)("$name: a damaged manifest hides no other damage", async 
 
 const LSM = OWN_ENGINES.find(({ name }) => name === "lsm")!;
 
-test("a table without its index, filter, tail or footer is read by its checksums", async () => {
+test("a table with a damaged index, filter, tail or footer is recovered by checksums", async () => {
   const was = await filled(LSM, true);
   const tables = [...was.files.keys()].filter((file) => file.endsWith(".sst"));
   for (const file of tables) {
     const { length } = was.files.get(file)!;
-    // The tail and the footer are at the end; before them are the index and the filter.
+    // A table ends with its index, filter, tail and footer.
     for (const fromEnd of [1, 15, 30, 90, 200, 300]) {
       const { report, saved } = await repaired(LSM, flipped(was.files, file, length - fromEnd));
       expect(saved, `${file}, byte ${length - fromEnd}`).toEqual(was.expected);
@@ -348,14 +363,14 @@ test("a table without its index, filter, tail or footer is read by its checksums
   }
 });
 
-test("older values below a damaged block are named, and its filter clears the others", async () => {
+test("stale values under a damaged block are reported, narrowed by its filter", async () => {
   const disk = new MemoryDisk();
   const settings = { ...smallFiles(LSM), level0Trigger: 12, largeValueBytes: 1000 };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
   for (let i = 0; i < 600; i++) await engine.put(bytes(`k${i}`), bytes(valueAt(i, 0)));
   await engine.compact();
   const before = new Set(disk.files().keys());
-  // The first of these are flushed to a table of level 0.
+  // The first of these writes are flushed to a level 0 table.
   for (let i = 0; i < 600; i += 2) await engine.put(bytes(`k${i}`), bytes(valueAt(i, 1)));
   const expected = await contents(engine);
   await engine.close();
@@ -367,12 +382,12 @@ test("older values below a damaged block are named, and its filter clears the ot
   expect(older.length).toBeGreaterThan(0);
   expect(silent(report, saved, { files, expected })).toEqual([]);
   expect(report.older.count).toBe(older.length);
-  // Without the tail, sequences are unknown: the levels tell which version is newer.
+  // Without the tail, sequence numbers are unknown, so the levels determine which version is newer.
   const { length } = files.get(file)!;
   expect((await repaired(LSM, flipped(files, file, length - 30))).saved).toEqual(expected);
 });
 
-test("large values are found without the table that points to them", async () => {
+test("large values are recovered without the table block that points to them", async () => {
   const disk = new MemoryDisk();
   const settings = { ...smallFiles(LSM), tableBytes: 1024 * 1024, levelBaseBytes: 1024 * 1024 };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
@@ -388,13 +403,13 @@ test("large values are found without the table that points to them", async () =>
   const older = texts(report.older.keys);
   expect(older.length).toBeGreaterThan(5);
   for (const [key, value] of expected) expect(saved.get(key), key).toBe(value);
-  // The values of deleted keys are there too, but the filter of the table does not have the keys.
+  // The value file also holds values of deleted keys, but the table's filter excludes those keys.
   expect(saved.size).toBe(expected.size);
   const { saved: certain } = await repaired(LSM, files, { omitsOlder: true });
   expect([...certain.keys()]).toEqual([...expected.keys()].filter((key) => !older.includes(key)));
 });
 
-/** A disk that is mounted read-only, with a page of one file that cannot be read. */
+/** Simulates a read-only mount on which one page of one file is unreadable. */
 class BadPage extends FaultyFileSystem {
   readonly file: string;
   readonly offset: number;
@@ -423,7 +438,7 @@ class BadPage extends FaultyFileSystem {
   }
 }
 
-test("of a disk that is read-only, a page that cannot be read costs what is in it", async () => {
+test("on a read-only disk, an unreadable page loses only the records in it", async () => {
   const was = await filled(LSM, true);
   const log = [...was.files.keys()].filter((file) => file.endsWith(".log")).at(-1)!;
   const fileSystem = new BadPage(new MemoryDisk(was.files).mount(), log, 8192);

@@ -1,5 +1,5 @@
-// Goal: what is sound on a damaged disk is found there, and nothing that was never written. Method:
-// a store of several files, of which one bit after the other is changed.
+// Goal: salvaging finds the intact records on a damaged disk, and never returns a record that was
+// not written. Method: a store of several files, with one random bit flipped in each run.
 
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -10,12 +10,12 @@ import { bytes, contents, OWN_ENGINES, open, smallFiles, text } from "../support
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 500 : 12;
 const DIR = "/store";
 const KEYS = 150;
-/** Records that may be lost: those of one block, or one. */
+/** The number of records that may be lost: a single record, or one table block. */
 const LOST_MAX = 4;
 
 const valueAt = (key: number, round: number): string => `${key} ${round} ${"v".repeat(300)}`;
 
-/** Each key written three times, and every tenth deleted. */
+/** Builds a store by writing each key three times and deleting every tenth. */
 async function filled(module: (typeof OWN_ENGINES)[number]) {
   const disk = new MemoryDisk();
   const fileSystem = disk.mount();
@@ -38,25 +38,26 @@ function salvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string,
   for (const record of salvageRecords(fileSystem, DIR)) {
     if (record === undefined) continue;
     const key = text(record.key)!;
-    expect(found.has(key), `${key} comes once`).toBe(false);
+    expect(found.has(key), `${key} must be returned only once`).toBe(false);
     found.set(key, text(record.value)!);
   }
   return found;
 }
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  test("gives all that it holds when nothing is damaged", async () => {
+  test("salvages every record when nothing is damaged", async () => {
     const { disk, expected } = await filled(module);
     expect(salvaged(new MemoryDisk(disk.files()).mount())).toEqual(expected);
   });
 
-  test("loses what a changed bit is in, and nothing else", async () => {
+  test("loses only the record or block that contains a flipped bit", async () => {
     let lost = 0;
     const { disk: sound, expected } = await filled(module);
     for (let seed = 1; seed <= SEEDS; seed++) {
       const disk = new MemoryDisk(sound.files());
       const [bit] = disk.rot(new Random(seed), 1, DIR, (file, sizeBytes) =>
-        // The map of a table is at its end: without it nothing says where blocks begin.
+        // Spare the second half of a table: its index is at the end, and is needed to locate
+        // blocks.
         file.endsWith(".sst") ? sizeBytes / 2 : sizeBytes,
       );
       const found = salvaged(disk.mount());

@@ -1,4 +1,4 @@
-// What a check of a folder holds in memory does not grow with the folder.
+// Goal: verifying a folder uses a bounded amount of memory, regardless of the folder's size.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -15,7 +15,7 @@ import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const MIB = 1024 * 1024;
-/** A window over a log, the largest thing that is read at once. */
+/** The size of the read window for logs, which is the largest single read. */
 const READ_BYTES_MAX = MIB;
 
 let root = "";
@@ -26,7 +26,7 @@ afterAll(() => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-/** Notes the longest read of a file. */
+/** A read-only file system that records the length of the longest read. */
 class WatchedFileSystem implements FileSystem {
   longestReadBytes = 0;
 
@@ -43,10 +43,10 @@ class WatchedFileSystem implements FileSystem {
         this.#note(length, file.readSync(buffer, offset, length, position)),
       read: (buffer, offset, length, position) =>
         this.#note(length, file.read(buffer, offset, length, position)),
-      writeSync: () => expect.fail("a check writes nothing"),
-      syncSync: () => expect.fail("a check syncs nothing"),
-      sync: () => expect.fail("a check syncs nothing"),
-      truncateSync: () => expect.fail("a check cuts nothing"),
+      writeSync: () => expect.fail("verification must not write"),
+      syncSync: () => expect.fail("verification must not sync"),
+      sync: () => expect.fail("verification must not sync"),
+      truncateSync: () => expect.fail("verification must not truncate"),
       sizeSync: () => file.sizeSync(),
       closeSync: () => file.closeSync(),
     };
@@ -60,17 +60,17 @@ class WatchedFileSystem implements FileSystem {
   listSync = (dir: string) => nodeFileSystem.listSync(dir);
   existsSync = (filePath: string) => nodeFileSystem.existsSync(filePath);
   lockSync = (dir: string) => nodeFileSystem.lockSync(dir);
-  makeDirSync = () => expect.fail("a check makes no folder");
-  renameSync = () => expect.fail("a check renames nothing");
-  removeSync = () => expect.fail("a check removes nothing");
-  syncDirSync = () => expect.fail("a check syncs nothing");
+  makeDirSync = () => expect.fail("verification must not create folders");
+  renameSync = () => expect.fail("verification must not rename");
+  removeSync = () => expect.fail("verification must not remove files");
+  syncDirSync = () => expect.fail("verification must not sync");
 }
 
 test.each([
   ["hashlog", {}],
   ["memory", {}],
   ["lsm", { memtableBytes: 512 * 1024, compress: false }],
-])("a folder of %s is read piece by piece, and nothing of it is kept", async (name, settings) => {
+])("a %s folder is verified in bounded reads, without buffering", async (name, settings) => {
   const dir = path.join(root, name);
   const engine = await openEngine(name, { dir, settings, background: "inline" });
   const key = new Uint8Array(16);
@@ -91,54 +91,57 @@ test.each([
   opened.mockRestore();
   expect(report).toMatchObject({ problems: [], notes: [], liveRecords: count });
   expect(fileSystem.longestReadBytes).toBeLessThanOrEqual(READ_BYTES_MAX);
-  // What is written to an overlay stays in memory.
+  // Files must only be opened for reading, because writes to an overlay would accumulate in memory.
   expect(new Set(modes)).toEqual(new Set(["read"]));
 });
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 3 : 1;
 
-/** Small files, so that flushes, merges and snapshot files come soon. */
+/** Small file sizes, so that flushes, merges and snapshot files occur early. */
 const TINY: Readonly<Record<string, Record<string, number>>> = {
   hashlog: { segmentSizeBytes: 64 * 1024 },
   memory: { snapshotLogBytes: 64 * 1024, fileSizeBytes: 64 * 1024 },
   lsm: { memtableBytes: 64 * 1024, tableBytes: 16 * 1024, levelBaseBytes: 64 * 1024 },
 };
 
-test.each(Object.keys(TINY))("%s: as many keys are live as an open store gives", async (name) => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
-    const random = new Random(seed);
-    const dir = path.join(root, `${name}-${seed}`);
-    const options = { settings: TINY[name]!, background: "inline" } as const;
-    const engine = await openEngine(name, { dir, ...options });
-    // A snapshot keeps old versions, which are not counted.
-    const snapshot = engine.snapshot();
-    for (let i = 0; i < 3000; i++) {
-      const key = new TextEncoder().encode(`key ${random.nextBelow(800)}`);
-      if (random.nextBelow(4) === 0) await engine.delete(key);
-      else await engine.put(key, new Uint8Array(random.nextBelow(300)).fill(i));
-    }
-    await engine.flush();
-    const crashed = `${dir}-crashed`;
-    fs.cpSync(dir, crashed, { recursive: true });
-    snapshot.close();
-    await engine.close();
-    for (const each of [crashed, dir]) {
-      const { liveRecords, problems } = await verifyFolder({ dir: each });
-      expect(problems, each).toEqual([]);
-      const format = STORE_FORMATS.find(({ identity }) => identity.engine === name)!;
-      const overlay = new OverlayFileSystem(nodeFileSystem);
-      const inParts = completeOptions({ dir: each, fileSystem: overlay });
-      expect(await checkStore(format, inParts, new LiveKeys(64))).toMatchObject({ liveRecords });
-      overlay.close();
-      const opened = await openEngine(name, { dir: each, ...options });
-      let records = 0;
-      for (const cursor = opened.scan(); ; ) {
-        const chunk = await cursor.next();
-        if (chunk === undefined) break;
-        records += chunk.count;
+test.each(Object.keys(TINY))(
+  "%s: the live key count matches a scan of the open store",
+  async (name) => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const random = new Random(seed);
+      const dir = path.join(root, `${name}-${seed}`);
+      const options = { settings: TINY[name]!, background: "inline" } as const;
+      const engine = await openEngine(name, { dir, ...options });
+      // A snapshot keeps old versions, which must not be counted.
+      const snapshot = engine.snapshot();
+      for (let i = 0; i < 3000; i++) {
+        const key = new TextEncoder().encode(`key ${random.nextBelow(800)}`);
+        if (random.nextBelow(4) === 0) await engine.delete(key);
+        else await engine.put(key, new Uint8Array(random.nextBelow(300)).fill(i));
       }
-      await opened.close();
-      expect(liveRecords, each).toBe(records);
+      await engine.flush();
+      const crashed = `${dir}-crashed`;
+      fs.cpSync(dir, crashed, { recursive: true });
+      snapshot.close();
+      await engine.close();
+      for (const each of [crashed, dir]) {
+        const { liveRecords, problems } = await verifyFolder({ dir: each });
+        expect(problems, each).toEqual([]);
+        const format = STORE_FORMATS.find(({ identity }) => identity.engine === name)!;
+        const overlay = new OverlayFileSystem(nodeFileSystem);
+        const inParts = completeOptions({ dir: each, fileSystem: overlay });
+        expect(await checkStore(format, inParts, new LiveKeys(64))).toMatchObject({ liveRecords });
+        overlay.close();
+        const opened = await openEngine(name, { dir: each, ...options });
+        let records = 0;
+        for (const cursor = opened.scan(); ; ) {
+          const chunk = await cursor.next();
+          if (chunk === undefined) break;
+          records += chunk.count;
+        }
+        await opened.close();
+        expect(liveRecords, each).toBe(records);
+      }
     }
-  }
-});
+  },
+);
