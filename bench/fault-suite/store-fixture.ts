@@ -61,14 +61,14 @@ export class StoreFixture {
   }
 
   /** Replaces all files of the store with `files`. */
-  replaceFiles(readFiles: Files): void {
+  replaceFiles(files: Files): void {
     if (this.#disk !== undefined) {
-      const all = [...readFiles].map(([name, bytes]) => [path.join(STORE, name), bytes] as const);
+      const all = [...files].map(([name, bytes]) => [path.join(STORE, name), bytes] as const);
       this.#disk = new MemoryDisk(new Map(all));
       this.#mount = undefined;
       return;
     }
-    writeFiles(this.#dir, readFiles);
+    writeFiles(this.#dir, files);
   }
 
   /** Returns the current contents of the files, including data that has not been synced. */

@@ -57,7 +57,7 @@ export interface ChooseSpec {
    * hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite)
    */
   readonly engines?: OneOrMore<string | number> | undefined;
-  /** --try: try one engine's tuning profiles to find its best settings */
+  /** --try: find the best of one engine's tuning profiles */
   readonly try?: boolean | undefined;
   /** --profiles <name,...>: with --try, the profiles to try (default: all) */
   readonly profiles?: OneOrMore<string | number> | undefined;
@@ -65,7 +65,7 @@ export interface ChooseSpec {
   readonly store?: OneOrMore<string | number> | undefined;
   /** --setting <engine.name=value>: a setting of one engine; repeatable */
   readonly setting?: OneOrMore<string | number> | undefined;
-  /** --seconds <n>: approximate time to measure after loading (default: 120) */
+  /** --seconds <n>: approximate time to run after loading (default: 120) */
   readonly seconds?: OneOrMore<string | number> | undefined;
   /** --with-code: embed the code of your own engines and compaction policies in the result */
   readonly withCode?: boolean | undefined;

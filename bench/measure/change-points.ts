@@ -237,10 +237,10 @@ function testSplit(
   const [n, m] = [index - from, to - index];
   const [left, right] = [spread(values, from, index), spread(values, index, to)];
   const degreesOfFreedom = n + m - 2;
-  const sumSquares = likeOtava
+  const squares = likeOtava
     ? ((n - 1) / n) * left.squares + ((m - 1) / m) * right.squares
     : left.squares + right.squares;
-  const error = Math.sqrt((sumSquares / degreesOfFreedom) * (1 / n + 1 / m));
+  const error = Math.sqrt((squares / degreesOfFreedom) * (1 / n + 1 / m));
   const change = right.mean - left.mean;
   const p =
     degreesOfFreedom === 0 || change === 0 ? 1 : twoSidedP(change / error, degreesOfFreedom);
@@ -252,9 +252,9 @@ function spread(values: readonly number[], from: number, to: number) {
   let sum = 0;
   for (let i = from; i < to; i++) sum += values[i]!;
   const mean = sum / (to - from);
-  let sumSquares = 0;
-  for (let i = from; i < to; i++) sumSquares += (values[i]! - mean) ** 2;
-  return { mean, squares: sumSquares };
+  let squares = 0;
+  for (let i = from; i < to; i++) squares += (values[i]! - mean) ** 2;
+  return { mean, squares: squares };
 }
 
 /** Confidence level of the range that `estimateChangeRange` returns. */

@@ -1,6 +1,8 @@
 // Validation errors in experiments, with their positions. This module is separate from the YAML
 // parser because planning reports these errors too, and most plans are built without a file.
 
+import { joinClauses } from "../../workloads/errors.ts";
+
 /** 1-based line and column, as in editors. */
 export interface Position {
   readonly line: number;
@@ -25,7 +27,7 @@ export class ExperimentError extends Error {
     const lines = diagnostics.map(({ position, message }) => {
       return `${position.line}:${position.column}: ${message}`;
     });
-    super(lines.join("; "));
+    super(joinClauses(lines));
     this.name = "ExperimentError";
     this.diagnostics = diagnostics;
   }
@@ -36,7 +38,7 @@ export class ExperimentError extends Error {
     const lines = this.diagnostics.map(({ position: { path }, message }) => {
       return path ? `${path}: ${message}` : message;
     });
-    return lines.join("; ");
+    return joinClauses(lines);
   }
 }
 

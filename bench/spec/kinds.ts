@@ -2,6 +2,7 @@
 // or after a flag, and reports the same error message in both cases.
 
 import { z } from "zod";
+import { joinClauses } from "../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../workloads/nearest.ts";
 import {
   BYTE_UNITS,
@@ -28,7 +29,7 @@ export function settings<Shape extends z.ZodRawShape>(shape: Shape) {
     error: (issue) => {
       if (issue.code !== "unrecognized_keys") return undefined;
       const keys = issue.keys as readonly string[];
-      return keys.map((key) => describeUnknownName("setting", key, names)).join("; ");
+      return joinClauses(keys.map((key) => describeUnknownName("setting", key, names)));
     },
   });
 }

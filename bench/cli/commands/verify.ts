@@ -97,8 +97,8 @@ function formatReport(dir: string, report: VerifiedFolder): string {
 }
 
 function formatStore({ dir, engine, clean, recordsChecked }: VerifiedStore): string {
-  const formatVerdict = clean ? "clean" : "damaged";
-  return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${formatVerdict}`;
+  const verdict = clean ? "clean" : "damaged";
+  return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${verdict}`;
 }
 
 function formatProblem({ file, offset, message, cure }: FolderProblem): string[] {

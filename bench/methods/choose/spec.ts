@@ -49,7 +49,7 @@ const OWN_FIELDS: readonly Field[] = [
     text: 'engines to compare, such as "lsm,lsm compress=false"',
     default: "hashlog,lsm,memory,leveldb,rocksdb,lmdb,sqlite",
   },
-  { flag: "--try", text: "try one engine's tuning profiles to find its best settings" },
+  { flag: "--try", text: "find the best of one engine's tuning profiles" },
   { flag: "--profiles <name,...>", text: "with --try, the profiles to try (default: all)" },
   {
     flag: "--store <address>",
@@ -61,7 +61,7 @@ const OWN_FIELDS: readonly Field[] = [
     text: "a setting of one engine; repeatable",
     isRepeatable: true,
   },
-  { flag: "--seconds <n>", text: "approximate time to measure after loading", default: "120" },
+  { flag: "--seconds <n>", text: "approximate time to run after loading", default: "120" },
   WITH_CODE,
 ];
 

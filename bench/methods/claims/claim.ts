@@ -9,6 +9,7 @@
 
 import { findComputation } from "../../../reports/analysis/computed.ts";
 import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
+import { joinClauses } from "../../../workloads/errors.ts";
 import { describeUnknownName, quoteInput } from "../../../workloads/nearest.ts";
 import {
   type Cell,
@@ -101,13 +102,9 @@ function isZero(bound: Bound): boolean {
 function parseMetric(name: string): Metric {
   const metric = findMetric(name);
   if (metric !== undefined) return metric;
-  throw new ClaimError(
-    `${describeUnknownName(
-      "metric",
-      name,
-      METRICS.map((each) => each.name),
-    )}; the metric must be the last word before the comparison`,
-  );
+  const names = METRICS.map(({ name }) => name);
+  const rule = "the metric must be the last word before the comparison";
+  throw new ClaimError(joinClauses([describeUnknownName("metric", name, names), rule]));
 }
 
 /** Throws ClaimError if the cell's runs cannot produce the metric. */

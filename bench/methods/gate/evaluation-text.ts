@@ -123,9 +123,9 @@ function formatChange({ ratio }: MetricVerdict): string {
 }
 
 function formatRatioAsPercent(ratio: number): string {
-  const toPercentChange = 100 * (ratio - 1);
-  const text = toPercentChange.toFixed(Math.abs(toPercentChange) < 99.95 ? 1 : 0);
-  return toPercentChange > 0 ? `+${text}` : text;
+  const percent = 100 * (ratio - 1);
+  const text = percent.toFixed(Math.abs(percent) < 99.95 ? 1 : 0);
+  return percent > 0 ? `+${text}` : text;
 }
 
 function formatFraction(fraction: number): string {

@@ -61,7 +61,7 @@ export interface StoredMetric {
   readonly conditions: string;
   /** The store and benchmark, such as `hashlog readrandom`. */
   readonly subject: string;
-  /** Stored in the column `metricName`. */
+  /** Stored in the column `figure`. */
   readonly metricName: string;
   readonly runs: readonly number[];
 }

@@ -242,10 +242,10 @@ function selectRequested(
  * Merges several requests for one metric. All must hold, so the strictest limit and change apply.
  */
 function mergeRequests(pair: MetricPair, requests: readonly MetricRequest[]): MetricPair {
-  const rank = ({ side, value }: Limit) => (side === "below" ? value : -value);
+  const toSignedLimit = ({ side, value }: Limit) => (side === "below" ? value : -value);
   const limits = requests
     .flatMap((request) => request.limit ?? [])
-    .toSorted((a, b) => rank(a) - rank(b));
+    .toSorted((a, b) => toSignedLimit(a) - toSignedLimit(b));
   const [minChange] = requests
     .flatMap((request) => request.minChange ?? [])
     .toSorted((a, b) => a - b);

@@ -42,9 +42,7 @@ export function composeAnswer(
 ): Result["answer"] {
   const row = best ?? nearest?.row;
   if (row === undefined) return undefined;
-  const centres = Object.entries(replicas).map(
-    ([dc, formatLossCount]) => `${dc} ${formatLossCount}`,
-  );
+  const centres = Object.entries(replicas).map(([dc, count]) => `${dc} ${count}`);
   const where = centres.length === 1 ? "" : ` (${centres.join(", ")})`;
   // Only simulated runs have a latency model.
   const reads = latency === undefined ? "Reads take" : "In virtual time, reads take";

@@ -82,9 +82,14 @@ function formatPropertyErrors(
   // Errors on the command line have no file name and come first.
   const sorted = [...byFile].toSorted(([a], [b]) => Number(a !== "") - Number(b !== ""));
   const parts = sorted.map(([file, errors]) => {
-    return (file === "" ? "" : `${file}: `) + [...new Set(errors.map(format))].join("; ");
+    return (file === "" ? "" : `${file}: `) + joinMessages([...new Set(errors.map(format))]);
   });
-  return parts.join("; ");
+  return joinMessages(parts);
+}
+
+/** Separates the messages with semicolons, except after a question such as `did you mean "x"?`. */
+function joinMessages(messages: readonly string[]): string {
+  return messages.reduce((text, next) => `${text}${text.endsWith("?") ? "" : ";"} ${next}`);
 }
 
 /** Throws UsageError with the name of the file if it is invalid. */

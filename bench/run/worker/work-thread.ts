@@ -145,18 +145,18 @@ export function serveTasks<Task, Note, Result>(
 ): void {
   const port = parentPort;
   assert(port !== null, "serveTasks must be called from a worker thread");
-  const response = (response: ThreadResponse<Note, Result>): void => port.postMessage(response);
-  const notify = (note: Note): void => response({ kind: "note", note });
+  const respond = (response: ThreadResponse<Note, Result>): void => port.postMessage(response);
+  const notify = (note: Note): void => respond({ kind: "note", note });
   let stop = new AbortController();
   const execute = async (task: Task): Promise<void> => {
     stop = new AbortController();
     try {
       const result = await work(task, { signal: stop.signal, notify });
       await flushOutput();
-      response({ kind: "done", result });
+      respond({ kind: "done", result });
     } catch (error) {
       await flushOutput();
-      response({ kind: "failed", failure: toFailure(error) });
+      respond({ kind: "failed", failure: toFailure(error) });
     }
   };
   port.on("message", (request: ThreadRequest<Task>) => {

@@ -84,7 +84,7 @@ function createPhaseCommand(
     .option(...SAVE)
     .option(WITH_CODE.flag, WITH_CODE.text)
     .option("--out <dir>", "write the report to this folder")
-    .option("--json", "print the result as one JSON document instead of text");
+    .option("--json", "print the result as one JSON document");
   const { all } = YCSB_FIELDS[phase];
   addFields(command, [...RUN_SETTINGS[phase].all, ...ADDRESS_FIELDS]);
   // Only the cluster settings remain; they come last in the help.
