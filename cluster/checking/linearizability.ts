@@ -82,12 +82,12 @@ export function checkRecordedHistory(
   if (options.model === "set") return checkSets(operations, byKey, options);
   const isRegister = options.model === "register" || options.model === "cas-register";
   const initial = resolveInitialValue(options.model, options.initial);
-  const keys = [...byKey].map(([key, formatKeyClause]) => {
-    const machine = createSequentialObject(options.model, formatKeyClause, options.initial);
+  const keys = [...byKey].map(([key, keyOperations]) => {
+    const machine = createSequentialObject(options.model, keyOperations, options.initial);
     const contradiction = isRegister
-      ? findRegisterContradiction(formatKeyClause, initial)
+      ? findRegisterContradiction(keyOperations, initial)
       : undefined;
-    return { key, operations: formatKeyClause, machine, contradiction, states: 0 };
+    return { key, operations: keyOperations, machine, contradiction, states: 0 };
   });
   const statesMax = options.statesMax ?? STATES_MAX;
   const result = { checker: "linearizability", operations: operations.length };
@@ -127,8 +127,8 @@ function checkSets(
 ): LinearizabilityResult {
   resolveInitialValue("set", initial);
   for (const operation of operations) requireSupportedOperation("set", operation);
-  const violations = [...byKey].flatMap(([key, formatKeyClause]): Violation[] => {
-    const found = findSetContradiction(formatKeyClause);
+  const violations = [...byKey].flatMap(([key, keyOperations]): Violation[] => {
+    const found = findSetContradiction(keyOperations);
     if (found === undefined) return [];
     return [{ key, message: describeContradiction(found), events: listLines(found.operations) }];
   });

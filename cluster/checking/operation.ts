@@ -87,11 +87,11 @@ function classifyOutcome(
 export function describeOperation(operation: RecordedOperation): string {
   const { process, f, line, endLine, outcome } = operation;
   const value = f === "read" ? operation.result : operation.value;
-  const quoteInput = value === undefined ? "" : ` ${describeValue(value)}`;
+  const valueText = value === undefined ? "" : ` ${describeValue(value)}`;
   const endSuffix = endLine === undefined ? " onwards" : `-${endLine}`;
   const outcomeSuffix =
     outcome === "ok" ? "" : `, ${outcome === "unknown" ? "outcome unknown" : outcome}`;
-  return `line ${line}${endSuffix}: process ${process} ${f}${quoteInput}${outcomeSuffix}`;
+  return `line ${line}${endSuffix}: process ${process} ${f}${valueText}${outcomeSuffix}`;
 }
 
 /** Longer lists are shortened in the middle. */

@@ -265,7 +265,8 @@ function describeMissingReplicas(
   return replicated.flatMap(([dc, count]) => {
     const left = countNodes(after, dc);
     if (left >= Math.min(count, countNodes(ring.nodes, dc))) return [];
-    return [`keyspace ${name} requires ${count} replicas in ${dc}, but only ${left} would remain`];
+    const replicas = count === 1 ? "1 replica" : `${count} replicas`;
+    return [`keyspace ${name} requires ${replicas} in ${dc}, but only ${left} would remain`];
   });
 }
 

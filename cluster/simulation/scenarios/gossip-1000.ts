@@ -171,10 +171,10 @@ function claimWithin(
  * all members, or never happens (the phi detector has no "suspect" state).
  */
 function collectCounts(
-  { digest, events, virtualMs, ...measure }: GossipMeasurement,
+  { digest, events, virtualMs, ...measurement }: GossipMeasurement,
   predicted: Counts,
 ) {
-  const finite = Object.entries(measure).filter(([, value]) => Number.isFinite(value));
+  const finite = Object.entries(measurement).filter(([, value]) => Number.isFinite(value));
   return { runs: 1, ...Object.fromEntries(finite), predicted };
 }
 

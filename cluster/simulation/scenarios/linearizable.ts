@@ -93,9 +93,9 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   const baseFaults = isScripted
     ? [...createScriptedFaults(ids), ...drawn.filter(isAfterScript)]
     : [...drawn, loss];
-  const isDcPartition = isMultiDc(ringNodes) && virtualMs > PARTITION_END_MS;
+  const hasDcPartition = isMultiDc(ringNodes) && virtualMs > PARTITION_END_MS;
   const partitionedDc = `dc${1 + random.split("cut").nextBelow(3)}`;
-  const faults = isDcPartition ? addDcPartition(baseFaults, ringNodes, partitionedDc) : baseFaults;
+  const faults = hasDcPartition ? addDcPartition(baseFaults, ringNodes, partitionedDc) : baseFaults;
   const operations = [
     ...(isScripted ? SCRIPTED_OPERATIONS : []),
     ...drawRegisterOperations(random.split("operations"), virtualMs),
