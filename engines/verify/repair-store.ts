@@ -317,7 +317,7 @@ function identify(
   const detected = markerIdentity?.engine ?? detectEngineFromFiles(names);
   if (requested !== undefined && detected !== undefined && requested !== detected) {
     const problemText = `${dir} holds data of engine ${detected}, not of ${requested}`;
-    throw new EngineError("ENGINE_OPTION", `${problemText}: omit --engine`);
+    throw new EngineError("ENGINE_OPTION", `${problemText}; omit --engine`);
   }
   if (markerIdentity !== undefined)
     return { identity: getStoreFormat(dir, markerIdentity.engine).identity };
