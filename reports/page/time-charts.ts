@@ -75,7 +75,11 @@ export function createSuccessRateChart(set: ComparisonSet): LineChart | undefine
 
 /** Charts latency over time. Returns undefined if no interval has latencies. */
 export function createLatencyChart(set: ComparisonSet, floorNs: number): LineChart | undefined {
-  const metric = (name: string, dash: ChartSeries["dash"], pick: (latency: Latency) => number) => {
+  const createLatencyMetric = (
+    name: string,
+    dash: ChartSeries["dash"],
+    pick: (latency: Latency) => number,
+  ) => {
     const read = ({ latencyNs }: Interval) =>
       latencyNs === undefined ? undefined : Math.max(floorNs, pick(latencyNs));
     return { name, dash, points: (row: Row) => computeIntervalPoints(row, read) };
@@ -86,9 +90,9 @@ export function createLatencyChart(set: ComparisonSet, floorNs: number): LineCha
     y: "nanoseconds",
     yLog: true,
     figures: [
-      metric("p99", "solid", (latency) => latency.p99),
-      metric("p50", "dotted", (latency) => latency.p50),
-      metric("max", "dashed", (latency) => latency.max),
+      createLatencyMetric("p99", "solid", (latency) => latency.p99),
+      createLatencyMetric("p50", "dotted", (latency) => latency.p50),
+      createLatencyMetric("max", "dashed", (latency) => latency.max),
     ],
     offered: false,
     events: true,
@@ -157,9 +161,9 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
     }
   }
   const { id, title, y, yLog } = plan;
-  const createLanes = plan.events ? createEventLanes(set, rowsOfView) : undefined;
+  const lanes = plan.events ? createEventLanes(set, rowsOfView) : undefined;
   const chart = { id: `${set.id}-${id}`, title, y, yLog, choices, series, views };
-  return { kind: "time", ...chart, ...(createLanes === undefined ? {} : { lanes: createLanes }) };
+  return { kind: "time", ...chart, ...(lanes === undefined ? {} : { lanes: lanes }) };
 }
 
 function createRunChoice(runs: readonly number[]): ChartChoice {
@@ -304,10 +308,8 @@ function createEventLanes(
   const lanesByRow = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
-      const createLanes = createStoreLanes(row, group.subject.name).map(
-        (lane) => list.push(lane) - 1,
-      );
-      lanesByRow.set(row, createLanes);
+      const lanes = createStoreLanes(row, group.subject.name).map((lane) => list.push(lane) - 1);
+      lanesByRow.set(row, lanes);
     }
   }
   if (list.length === 0) return undefined;

@@ -5,12 +5,12 @@ import { ABSENT, formatBytes, formatDuration } from "./format.ts";
 
 /** Returns the note for a result that was measured with less data than requested. */
 export function describeScaleDown({ asked, measured }: Scale): string {
-  const sizesText = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
+  const formatSizes = ({ dataBytes, memoryBytes }: Scale["asked"]) => {
     return `${formatBytes(dataBytes)} of data and ${formatBytes(memoryBytes)} of memory`;
   };
   return (
-    `Scaled down: measured with ${sizesText(measured)}, the same ` +
-    `ratio as the requested ${sizesText(asked)}.`
+    `Scaled down: measured with ${formatSizes(measured)}, the same ` +
+    `ratio as the requested ${formatSizes(asked)}.`
   );
 }
 

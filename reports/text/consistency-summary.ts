@@ -19,7 +19,7 @@ const GUARANTEE_TEXTS: Readonly<Record<StorePromise, string>> = {
   linearizable: "Promised: reads and writes are linearizable under any failure",
   fresh: "Promised: reads see every acknowledged write",
   "fresh until failover": "Promised: reads see every acknowledged write until a failover",
-  eventual: "Promised: no guarantee, reads may be stale",
+  eventual: "No guarantee: reads may be stale",
 };
 
 /** The wording for stores that have weak read guarantees but never lose an acknowledged write. */

@@ -18,9 +18,10 @@ export function describeFaultSurvival({ groups }: ComparisonSet): string | undef
   // An observed loss is certain, but only usable runs can show that nothing was lost.
   const unknown = all.filter((each) => !affected.includes(each) && each.problem !== undefined);
   const unaffected = all.filter((each) => !affected.includes(each) && !unknown.includes(each));
-  const lostWrites = (each: Survival) => each.gone + each.goneEarlier;
+  const countLostWrites = (each: Survival) => each.gone + each.goneEarlier;
   affected.sort(
-    (a, b) => lostWrites(a) - lostWrites(b) || computeStaleFraction(a) - computeStaleFraction(b),
+    (a, b) =>
+      countLostWrites(a) - countLostWrites(b) || computeStaleFraction(a) - computeStaleFraction(b),
   );
   const unaffectedNames = unaffected
     .map((each) => each.name + describeFailedOperations(each))

@@ -30,8 +30,8 @@ export function buildComparisonRows(live: LiveChart): string[][] {
     spec.conditions[set]!.split(" · "),
   );
   const differing = [
-    firstConditions!.filter((format) => !secondConditions!.includes(format)).join(", "),
-    secondConditions!.filter((format) => !firstConditions!.includes(format)).join(", "),
+    firstConditions!.filter((condition) => !secondConditions!.includes(condition)).join(", "),
+    secondConditions!.filter((condition) => !firstConditions!.includes(condition)).join(", "),
   ];
   if (differing.join("") !== "")
     lines.push(["Measured under", ...differing, ABSENT, "conditions differ"]);
