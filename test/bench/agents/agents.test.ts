@@ -1,4 +1,5 @@
-// Goal: the load of several machines is one run: every operation once, and what is lost is said.
+// Tests that load from several machines forms a single run: every operation is executed exactly
+// once, and lost agents are reported.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -45,7 +46,7 @@ afterAll(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-test("an experiment gets its load from two agents: every operation once", async () => {
+test("two agents share the load of an experiment, and run every operation once", async () => {
   const file = path.join(dir, "two.yaml");
   const workload = "{name: workloadd, records: 500, operations: 3001, warmup: 100, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
@@ -62,7 +63,7 @@ test("an experiment gets its load from two agents: every operation once", async 
   expect(counted.reduce((sum, each) => sum + each, 0)).toBe(3001);
 });
 
-test("agents and cores can read what runs with counted stale reads have left", async () => {
+test("agents and cores can read the records of a run that counted stale reads", async () => {
   const { address } = await start();
   const mix = "{readproportion: 0.4, updateproportion: 0.4, insertproportion: 0.2}";
   const sizes = "records: 50, operations: 1000, warmup: 0, value: 100";
@@ -112,19 +113,19 @@ function loadOf(options: { readonly seconds: number; readonly signal: AbortSigna
     fanOut: "all",
     repair: "off",
   };
-  // Agents connect to the cluster, and make the workload, by themselves.
+  // Each agent connects to the cluster and creates the workload itself.
   const elsewhere = { engine: undefined, workload: undefined } as never;
   return {
     options: { ...(elsewhere as object), ...PARTS, operations: 0, maxSeconds: seconds, signal },
     shared,
-    place: { addresses: [node], cluster },
+    destination: { addresses: [node], cluster },
   } as const;
 }
 
-test("a run begins, and its faults with it, when all agents are ready", async () => {
+test("a run and its faults begin only when all agents are ready", async () => {
   const both = await Agents.connect([(await start()).address, (await start()).address]);
   const end = new AbortController();
-  const { options, shared, place } = loadOf({ seconds: 60, signal: end.signal });
+  const { options, shared, destination } = loadOf({ seconds: 60, signal: end.signal });
   const seen: string[] = [];
   const watched = {
     ...options,
@@ -134,84 +135,93 @@ test("a run begins, and its faults with it, when all agents are ready", async ()
       end.abort();
     },
   };
-  const nowhere = { ...place, addresses: [`127.0.0.1:${await freePort()}`] };
+  const nowhere = { ...destination, addresses: [`127.0.0.1:${await freePort()}`] };
   await expect(both.run(watched as never, shared, nowhere)).rejects.toThrow();
   expect(seen).toEqual([]);
-  await both.run(watched as never, shared, place);
+  await both.run(watched as never, shared, destination);
   both.close();
   expect(seen.slice(0, 2)).toEqual(["begin", "progress"]);
   expect(seen.filter((each) => each === "begin")).toHaveLength(1);
 });
 
-test("an agent that is lost on the way marks the run partial, and is named", async () => {
+test("an agent that is lost during a run is named, and makes the run partial", async () => {
   const [stays, goes] = [await start(), await start()];
   const both = await Agents.connect([stays.address, goes.address]);
   const end = new AbortController();
-  const { options, shared, place } = loadOf({ seconds: 60, signal: end.signal });
+  const { options, shared, destination } = loadOf({ seconds: 60, signal: end.signal });
   let isGone = false;
   const onProgress = ({ more = "" }: Progress) => {
     if (!isGone) goes.close();
     isGone = true;
-    if (more.includes(`lost ${goes.address}`)) end.abort();
+    if (more.includes(`lost agents: ${goes.address}`)) end.abort();
   };
-  const measured = await both.run({ ...options, onProgress } as never, shared, place);
+  const measured = await both.run({ ...options, onProgress } as never, shared, destination);
   both.close();
   expect(measured.partial).toBe(true);
   expect(measured.generators!.map(({ agent }) => agent)).toEqual([stays.address]);
   expect(measured.lostAgents).toEqual([goes.address]);
   expect(measured.notes.join()).toContain(`agent ${goes.address}`);
-  expect(measured.notes.join()).toContain("left out");
+  expect(measured.notes.join()).toContain("excluded from the results");
 });
 
-test("other versions, busy agents, taken ports and open networks are refused", async () => {
+test("rejects other versions, busy agents, used ports and public use without TLS", async () => {
   const old = await start({ version: "0.0.1" });
-  await expect(Agents.connect([old.address])).rejects.toThrow("is ringbench 0.0.1");
+  await expect(Agents.connect([old.address])).rejects.toThrow("runs ringbench 0.0.1");
   const one = await start();
   const taken = await Agents.connect([one.address]);
   await expect(Agents.connect([one.address])).rejects.toThrow("another runner");
   taken.close();
-  await expect(start({ listen: one.address })).rejects.toThrow("cannot be had");
+  await expect(start({ listen: one.address })).rejects.toThrow("cannot listen on");
   await expect(start({ listen: "0.0.0.0:0" })).rejects.toThrow("--tls");
 });
 
-test("an agent opens no file that a runner names", async () => {
+test("an agent refuses to open a file that a runner names", async () => {
   const { address } = await start();
   const runner = await Agents.connect([address]);
-  const { options, place } = loadOf({ seconds: 1, signal: new AbortController().signal });
+  const { options, destination } = loadOf({ seconds: 1, signal: new AbortController().signal });
   const sizes = { records: 1, operations: 0, valueBytes: 1, seed: 1, clients: 1 };
-  const trace: SharedWorkload = { name: "trace", options: sizes, trace: "/etc/hostname" };
-  await expect(runner.run(options as never, trace, place)).rejects.toThrow("no load");
+  const file = path.join(dir, "private.csv");
+  fs.writeFileSync(file, "get,a,5\n");
+  const trace: SharedWorkload = { name: "trace", options: sizes, trace: file };
+  await expect(runner.run(options as never, trace, destination)).rejects.toThrow(
+    "invalid load description",
+  );
   runner.close();
 });
 
-test("commands of faults run once, where the runner is, and no agent takes any", async () => {
-  const said = path.join(dir, "said");
-  const script = path.join(dir, "say.mjs");
+test("a fault command runs once, on the runner's machine, and agents reject it", async () => {
+  const said = path.join(dir, "marker");
+  const script = path.join(dir, "mark.mjs");
   fs.writeFileSync(
     script,
     `import fs from "node:fs";\nfs.appendFileSync(${JSON.stringify(said)}, "x");`,
   );
-  const file = path.join(dir, "hurt.yaml");
+  const file = path.join(dir, "faults.yaml");
   const command = `{kind: command, run: [${process.execPath}, ${script}], at: 1ms}`;
   const workload = "{name: workloada, records: 50, operations: 500, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 4}", `faults: [${command}]`].join("\n"));
   const agents = [await start(), await start()].map(({ address }) => address);
-  const words = ["--agents", agents.join(","), "--out", path.join(dir, "hurt")];
+  const words = ["--agents", agents.join(","), "--out", path.join(dir, "faults")];
   const ran = await cli("run", file, ...words, "--allow-commands");
   expect(ran).toMatchObject({ exit: Exit.ok });
   expect(fs.readFileSync(said, "utf8")).toBe("x");
 
   const runner = await Agents.connect(agents.slice(0, 1));
-  const { options, shared, place } = loadOf({ seconds: 1, signal: new AbortController().signal });
+  const { options, shared, destination } = loadOf({
+    seconds: 1,
+    signal: new AbortController().signal,
+  });
   const faults = [{ kind: "command", atMs: 0, of: [], run: [process.execPath, script] }];
-  const hurtful = { ...place, faults };
-  await expect(runner.run(options as never, shared, hurtful)).rejects.toThrow("no load");
+  const hurtful = { ...destination, faults };
+  await expect(runner.run(options as never, shared, hurtful)).rejects.toThrow(
+    "invalid load description",
+  );
   runner.close();
   expect(fs.readFileSync(said, "utf8")).toBe("x");
 });
 
-test("with certificates, only clients of the same authority are served", async () => {
+test("with TLS, an agent serves only clients with a certificate from its CA", async () => {
   const certs = path.join(dir, "certs");
   await cli("certs", "node", "a1", "--hosts", "127.0.0.1", "--dir", certs);
   await cli("certs", "client", "bob", "--dir", certs);

@@ -1,5 +1,5 @@
-// Goal: the load of several threads is one run: every operation once, and histograms as exact as
-// those of a single recorder.
+// Tests that load from several threads forms a single run: every operation is executed exactly
+// once, and the merged histograms are as exact as those of a single recorder.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -31,7 +31,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 const BUSY = { busy: 1, isElsewhere: false };
 
-test("a busy generator is the bottleneck when the store waits, or is elsewhere", () => {
+test("a busy generator is the bottleneck if the store is fast or remote", () => {
   const quick = new Histogram();
   const slow = new Histogram();
   for (let i = 0; i < 1000; i++) {
@@ -48,7 +48,7 @@ test("a busy generator is the bottleneck when the store waits, or is elsewhere",
   expect(isBottleneck(quick, { busy: 0.5, isElsewhere: true })).toBe(false);
 });
 
-test("merged histograms are those of one recorder of the same samples", () => {
+test("merged histograms equal those of a single recorder with the same samples", () => {
   const random = new Random(1);
   const whole = new Histogram();
   const parts = [new Histogram(), new Histogram(), new Histogram()];
@@ -97,7 +97,7 @@ function outcomeOf(histogram: Histogram): { readonly outcome: Omit<RunOutcome, "
 test.each([
   ["closed", false],
   ["open", true],
-])("merged intervals of read-modify-writes are those of one recorder, %s loop", (_, openLoop) => {
+])("merged read-modify-write intervals equal those of one recorder, %s loop", (_, openLoop) => {
   const recorderOf = (isPart: boolean) => {
     return new Recorder({ latency: true, openLoop, startNs: 0, notFoundFails: true, isPart });
   };
@@ -127,7 +127,7 @@ test.each([
   expect(merged.intervals).toEqual(expected);
 });
 
-test("engines with one and two threads: every operation once, and a chart", async () => {
+test("`engines --cores 1,2` runs every operation once, and draws a scaling chart", async () => {
   const engines = "hashlog,lsm,memory,lmdb,null";
   const out = path.join(dir, "out");
   const sizes = ["--records", "3000", "--concurrency", "5", "--cores", "1,2", "--out", out];
@@ -155,7 +155,7 @@ test("engines with one and two threads: every operation once, and a chart", asyn
   expect(page).toContain('id="engines-cores"');
 });
 
-test("a run that was interrupted before it began ends on all threads", async () => {
+test("a run that is interrupted before it begins stops on all threads", async () => {
   const engine = await memoryModule.open(completeOptions({ dir: path.join(dir, "stopped") }));
   const shared = {
     name: "mix",
@@ -185,7 +185,7 @@ test("a run that was interrupted before it began ends on all threads", async () 
   }
 });
 
-test("several generators insert records of their own", async () => {
+test("several generators insert disjoint records", async () => {
   const load = ["--engine", "hashlog", "--dir", path.join(dir, "inserts"), "--preset", "workloadd"];
   const sizes = ["-p", "recordcount=1000", "-p", "operationcount=4000", "--json"];
   expect(await cli("ycsb", "load", ...load, ...sizes)).toMatchObject({ exit: 0 });
@@ -196,7 +196,7 @@ test("several generators insert records of their own", async () => {
   expect(row!.stats!.keys).toBe(1000 + inserts);
 });
 
-test("an experiment varies the number of generators", async () => {
+test("an experiment can vary the number of generators", async () => {
   const file = path.join(dir, "cores.yaml");
   const workload = "{name: workloada, records: 500, operations: 2000, value: 100}";
   const load = "load: {clients: 4, cores: [1, 2], rate: 20000}";
@@ -214,11 +214,14 @@ test("an experiment varies the number of generators", async () => {
   }
 });
 
-test("more threads than clients, and an engine for one thread, are refused by name", async () => {
+test("more threads than clients, and a single-threaded engine, are rejected", async () => {
   const few = await cli("engines", "--engines", "lsm", "--cores", "3", "--concurrency", "2");
   expect(few).toMatchObject({ exit: 64, err: expect.stringContaining("--clients 3") });
   const mine = engineForOneThread(dir);
   const load = ["--cores", "2", "--concurrency", "2", "--dir", dir];
   const single = await cli("engines", "--engines", `lsm,${mine}`, ...load);
-  expect(single).toMatchObject({ exit: 64, err: expect.stringContaining("mine.mjs: one thread") });
+  expect(single).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("mine.mjs: only one thread"),
+  });
 });

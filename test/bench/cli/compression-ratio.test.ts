@@ -1,4 +1,5 @@
-// --compression-ratio, from the flag or the experiment file to the bytes of the values.
+// Tests --compression-ratio end to end, from the flag or experiment file to the bytes of the
+// values.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -21,7 +22,7 @@ function planRun(name: string, settings: object = {}) {
 }
 
 test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
-  "the values of %s compress to the ratio",
+  "the values of %s compress to the requested ratio",
   (name) => {
     for (const compressionRatio of [0.2, 1]) {
       const { workload, clients } = planRun(name, { compressionRatio });
@@ -32,7 +33,7 @@ test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
   },
 );
 
-test("a run that names its default ratio is the same run, and YCSB has no such default", () => {
+test("setting the default ratio does not change a run, and YCSB has no default ratio", () => {
   for (const name of ["mix", "fillrandom"]) {
     const named = planRun(name, { compressionRatio: "50%" });
     expect(JSON.stringify(named)).toBe(JSON.stringify(planRun(name)));
@@ -53,13 +54,13 @@ test("an experiment has one row for each ratio of a list", async () => {
   );
 });
 
-test("ycsb sets its property by the flag", async () => {
+test("ycsb translates the flag into its property", async () => {
   const args = ["--engine", "memory", "--dir", newDir(), "--preset", "workloada", "--json"];
   const { out } = await cli("ycsb", "load", ...args, "--compression-ratio", "25%");
   expect(out).toContain('"ringbench.compressionratio":"0.25"');
 });
 
-test("choose states the ratio that it assumes, and measures the one that is given", async () => {
+test("choose states its default ratio, and uses the ratio that is given", async () => {
   repeatFirstStarts();
   const dir = newDir();
   const args = ["--reads", "100%", "--data", "2MB", "--seconds", "1", "--engines", "lsm"];
@@ -83,7 +84,7 @@ test("choose states the ratio that it assumes, and measures the one that is give
 });
 
 test.each([["engines"], ["choose"], ["start"], ["quorum"]])(
-  "%s explains a ratio that is upside down",
+  "%s explains an inverted ratio",
   async (command) => {
     const { exit, err } = await cli(command, "--compression-ratio", "4", "--out", newDir());
     expect(exit).toBe(64);
@@ -91,10 +92,10 @@ test.each([["engines"], ["choose"], ["start"], ["quorum"]])(
   },
 );
 
-test("a property that contradicts the ratio is refused", async () => {
+test("a property that conflicts with the ratio is rejected", async () => {
   const args = ["--engines", "memory", "--suite", "patterns", "--benchmarks", "mix"];
   const ratios = ["--compression-ratio", "0.2", "--property", "compressionratio=0.9"];
   const { exit, err } = await cli("engines", ...args, ...ratios, "--dir", newDir());
   expect(exit).toBe(64);
-  expect(err).toContain("compressionratio=0.9 contradicts the compression ratio 0.2");
+  expect(err).toContain("compressionratio=0.9 conflicts with the compression ratio 0.2");
 });

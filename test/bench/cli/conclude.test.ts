@@ -1,4 +1,5 @@
-// Goal: the text of a result says what its runs can tell, and marks what was too short.
+// Tests that the text output of a result states the conclusions that its runs support, and marks
+// runs that were too short.
 
 import { expect, test } from "vitest";
 import type { CliContext } from "../../../bench/cli/context.ts";
@@ -26,13 +27,13 @@ function runs(cores: number, opsPerSec: number, elapsedNs: number): Row[] {
   return [1, 2, 3].map((run) => makeRow({ opsPerSec, run, over: { cores, elapsedNs } }));
 }
 
-test("a run from several cores that was too short is marked", () => {
+test("a multi-core run that was too short is marked", () => {
   const text = textOf([...runs(1, 100, 2e9), ...runs(2, 50, 1e8)]);
   expect(text).toMatch(/hashlog +3 +100 /);
   expect(text).toMatch(/hashlog +3 \(too short\) +50/);
 });
 
-test("a read that failed has not missed its key", () => {
+test("a failed read does not count as a key that was not found", () => {
   const returns = { OK: 440, ERROR: 550, NOT_FOUND: 10 };
   const perOperation = [{ operation: "READ", count: 1000, returns }];
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
@@ -40,12 +41,12 @@ test("a read that failed has not missed its key", () => {
   expect(text).toContain("keys found: 97.8 %");
 });
 
-test("below the tables stands what more cores bring", () => {
+test("the speed-up from more cores is printed below the tables", () => {
   const text = textOf([...runs(1, 100, 2e9), ...runs(2, 190, 2e9)]);
   expect(text).toContain("\nhashlog workloada: 2 cores did 1.90 times as much as one (95 %");
 });
 
-test("the table has both rates, and says which values are unusable", () => {
+test("the table shows throughput with and without compaction, and marks unusable values", () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
   const over = { settled: { ms: 1, opsPerSec: 40 }, stats };
   const text = textOf([makeRow({ opsPerSec: 900, over })]);

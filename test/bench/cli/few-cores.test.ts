@@ -1,4 +1,4 @@
-// Goal: every verb says when the load is to come from more cores than the machine has.
+// Tests that every command warns when it is to generate load on more cores than the machine has.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -23,22 +23,24 @@ afterAll(() => {
 const DATA = ["--dir", path.join(dir, "data")];
 const SIZES = ["--records", "100", "--benchmarks", "readrandom", "--concurrency", "2"];
 
-const TOLD = "ringbench: load from 2 cores: this machine has 1, so load generators take turns\n";
+const TOLD =
+  "ringbench: requested load from 2 cores, but this machine has " +
+  "1; load generators will share cores\n";
 
 test.each([
   ["engines", "--engines", "lsm", ...SIZES, "--cores", "1,2", ...DATA],
   ["ycsb", "run", "--engine", "null", "--preset", "workloada", "-threads", "2", "--cores", "2"],
   ["run", file, "--out", path.join(dir, "out")],
-])("%s says that two cores are more than there are", async (...words) => {
+])("%s warns once if two cores are requested on a single-core machine", async (...words) => {
   const cores = vi.spyOn(os, "availableParallelism").mockReturnValue(1);
   const few = await fakeCli(...words);
   expect(few.exit, few.err).toBe(0);
   expect(few.err.split(TOLD)).toHaveLength(2);
   cores.mockReturnValue(2);
-  expect((await fakeCli(...words)).err).not.toContain("take turns");
+  expect((await fakeCli(...words)).err).not.toContain("share cores");
 });
 
-test("choose says so before it measures", async () => {
+test("choose prints the warning before it measures", async () => {
   vi.spyOn(os, "availableParallelism").mockReturnValue(1);
   const words = ["choose", "--engines", "lmdb", "--data", "1MB", "--clients", "2", "--cores", "2"];
   let isTold = false;

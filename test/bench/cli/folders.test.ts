@@ -1,5 +1,6 @@
-// The folders that a command line names: what cannot be written, or read, is said at once, by code,
-// flag and cure; what a killed run left is named by the next one.
+// Tests the folders that a command line names. A folder that cannot be written or read is reported
+// immediately, with the error code, the flag and advice. Data left by a killed run is reported by
+// the next run.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -28,10 +29,10 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** Rights mean nothing to root: as somebody else, for as long as it takes. */
+/** Runs the command without root privileges, because root bypasses permission checks. */
 async function asNobody(...argv: readonly string[]) {
   if (process.geteuid?.() !== 0) return cli(...argv);
-  // What it loads must be loaded before: nobody may not be able to read this checkout.
+  // Load all modules first, because the unprivileged user may be unable to read this checkout.
   await cli(...QUICK, "--dir", path.join(dir, "warm"));
   await cli("verify", path.join(dir, "warm"));
   process.seteuid!(NOBODY);
@@ -42,8 +43,8 @@ async function asNobody(...argv: readonly string[]) {
   }
 }
 
-describe("a folder that there can be none of", () => {
-  // Node's own mkdir of a whole path never comes back from there.
+describe("a folder that cannot be created", () => {
+  // Node's recursive mkdir never returns for a path under /proc.
   const impossible = process.platform === "linux" ? "/proc/ringbench/x" : "/dev/null/x";
 
   test.each([
@@ -54,14 +55,14 @@ describe("a folder that there can be none of", () => {
       "--dir",
     ],
     [["conform", "null", "--dir", impossible], "--dir"],
-  ])("%j is refused by code, flag and cure", async (argv, flag) => {
+  ])("%j is rejected with a one-line error that names the flag", async (argv, flag) => {
     const { exit, err, out } = await cli(...argv);
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
-    expect(err).toContain(`${flag} ${impossible} can`);
+    expect(err).toContain(`cannot write to ${flag} ${impossible} `);
     expect(err.trimEnd().split("\n")).toHaveLength(1);
   });
 
-  test("what was made on the way is removed again", () => {
+  test("leaves none of its newly created parent folders behind", () => {
     const parent = path.join(dir, "made");
     expect(() => makeFolders(path.join(parent, "x".repeat(300)))).toThrow("ENAMETOOLONG");
     expect(fs.existsSync(parent)).toBe(false);
@@ -69,24 +70,24 @@ describe("a folder that there can be none of", () => {
   });
 });
 
-describe("a folder without the rights", () => {
+describe("a folder without permissions", () => {
   test.each([
     [[...QUICK, "--out", "D/readonly/x"], "--out D/readonly/x", 64],
     [[...QUICK, "--dir", "D/readonly"], "--dir D/readonly", 64],
-    [["verify", "D/closed"], "ENGINE_IO: D/closed may not be read", 70],
-  ] as const)("%j", async (argv, words, code) => {
+    [["verify", "D/closed"], "ENGINE_IO: cannot read D/closed", 70],
+  ] as const)("%j fails with EACCES and advice", async (argv, message, code) => {
     const here = (text: string) => text.replace("D/", `${dir}/`);
-    const says = here(words);
+    const says = here(message);
     const { exit, err } = await asNobody(...argv.map(here));
     expect({ exit, err }).toMatchObject({ exit: code });
     expect(err).toContain(says);
     expect(err).toContain("(EACCES)");
-    expect(err).toMatch(/; (choose another folder|run it as)/);
+    expect(err).toMatch(/; (choose another directory|run the command as)/);
   });
 });
 
-describe("what a killed run left", () => {
-  test("is named with the command that removes it, and a running one's is not", async () => {
+describe("data left by a killed run", () => {
+  test("is reported with a command that removes it, unlike the data of a live run", async () => {
     const parent = path.join(dir, "results");
     const gone = spawnSync(process.execPath, ["-e", ""]).pid;
     const names = ["ringbench-data-abcdef", `old/ringbench-data-${gone}-ABC123`];
@@ -108,7 +109,7 @@ describe("what a killed run left", () => {
   });
 });
 
-test("verify says its verdict once, and one problem is one problem", async () => {
+test("verify prints its verdict once, and counts one corruption as one problem", async () => {
   const data = path.join(dir, "store");
   const engine = await openEngine("hashlog", { dir: data, background: "inline" });
   await engine.put(new Uint8Array(3), new Uint8Array(5000).fill(1));

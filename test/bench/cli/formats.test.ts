@@ -1,4 +1,5 @@
-// One run in every format: each has what the JSON has, after its own rounding.
+// Writes one run in every output format, and checks that each has the values of the JSON, apart
+// from rounding.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -10,14 +11,14 @@ import { cli } from "./run-cli.ts";
 
 const SHAPE = ["--engine", "memory", "--preset", "workloada", "-p", "recordcount=500"];
 
-/** Those outside of quotes. */
+/** Matches the commas outside quotes. */
 const COMMAS = /,(?=(?:[^"]*"[^"]*")*[^"]*$)/;
 
-/** Three digits, in the unit that the table of the page has chosen. */
+/** Returns whether the page shows the duration, rounded to three digits in any unit. */
 function isShown(page: string, ns: number): boolean {
   return [1, 1e3, 1e6, 1e9].some((unit) => {
     const value = ns / unit;
-    // toLocaleString alone would round 9.055, whose double is a little less, to 9.06.
+    // toLocaleString alone would round 9.055, whose double is slightly smaller, to 9.06.
     const text =
       value < 100 ? value.toFixed(value < 10 ? 2 : 1) : Math.round(value).toLocaleString("en");
     return page.includes(`>${text}<`);

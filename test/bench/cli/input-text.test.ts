@@ -1,5 +1,5 @@
-// Files as people save them: each encoding and line end that an editor or a spreadsheet writes
-// gives the text that was meant, and other bytes are refused with their place.
+// Tests the decoding of input files. Every encoding and line ending that editors and spreadsheets
+// write yields the intended text, and invalid bytes are rejected with their position.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -28,21 +28,21 @@ const TEXT = "title: Zürich\nseed: 5 €\n";
 const LITTLE = Buffer.from(TEXT, "utf16le");
 const BIG = Buffer.from(LITTLE).swap16();
 
-describe("the text of a file", () => {
+describe("readInput", () => {
   test.for<[string, ...(string | Buffer)[]]>([
     ["UTF-8", TEXT],
     ["UTF-8 with a byte-order mark", "\ufeff", TEXT],
     ["UTF-16 LE with a byte-order mark", Buffer.from([0xff, 0xfe]), LITTLE],
     ["UTF-16 BE with a byte-order mark", Buffer.from([0xfe, 0xff]), BIG],
-    ["UTF-16 LE without one", LITTLE],
-    ["UTF-16 BE without one", BIG],
-    ["line ends of Windows", TEXT.replaceAll("\n", "\r\n")],
-    ["line ends of old spreadsheets", TEXT.replaceAll("\n", "\r")],
-  ])("%s", ([name, ...parts]) => {
+    ["UTF-16 LE without a byte-order mark", LITTLE],
+    ["UTF-16 BE without a byte-order mark", BIG],
+    ["CRLF line endings", TEXT.replaceAll("\n", "\r\n")],
+    ["CR line endings", TEXT.replaceAll("\n", "\r")],
+  ])("decodes %s", ([name, ...parts]) => {
     expect(readInput(fileOf(name, ...parts))).toBe(TEXT);
   });
 
-  test("an empty file has none", () => {
+  test("returns an empty string for an empty file", () => {
     expect(readInput(fileOf("empty"))).toBe("");
   });
 
@@ -54,16 +54,23 @@ describe("the text of a file", () => {
       Buffer.from("ü", "latin1"),
     ],
     [
-      "latin1 in old line ends",
+      "latin1 with CR line endings",
       "line 3 has the byte 0xe9 at position 1",
       "a\r\r",
       Buffer.from([0xe9]),
     ],
     ["zero bytes", "line 1 has the byte 0x00 at position 4", "abc\0"],
-    ["a cut character", "line 1 has the byte 0xe2 at position 2", "a", Buffer.from([0xe2, 0x82])],
-  ])("%s is refused with its place and the cure", ([name, place, ...parts]) => {
+    [
+      "a truncated character",
+      "line 1 has the byte 0xe2 at position 2",
+      "a",
+      Buffer.from([0xe2, 0x82]),
+    ],
+  ])("rejects %s with the position and advice", ([name, place, ...parts]) => {
     const file = fileOf(`${name}.txt`, ...parts);
-    const cure = "save it as UTF-8, or convert it from what it is: iconv -f WINDOWS-1252";
+    const cure =
+      "save it as UTF-8, or convert it from its current encoding, " +
+      "for example: iconv -f WINDOWS-1252";
     expect(() => readInput(file)).toThrow(`${file} is not UTF-8: ${place}; ${cure}`);
   });
 
@@ -72,12 +79,12 @@ describe("the text of a file", () => {
     ["Zstandard", "unzstd", Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 4])],
     ["a spreadsheet", "save the sheet as CSV UTF-8", Buffer.from("PK\x03\x04")],
     ["half of a UTF-16 character", "UTF-16LE", Buffer.from([0xff, 0xfe, 65])],
-  ])("%s is refused by its name", ([name, says, bytes]) => {
+  ])("recognises and rejects %s", ([name, says, bytes]) => {
     expect(() => readInput(fileOf(name, bytes))).toThrow(says);
   });
 });
 
-test("two keys that only latin1 tells apart are no violation, and no pass either", async () => {
+test("check-history rejects latin1 keys instead of merging them into one key", async () => {
   const event = (type: string, key: string) =>
     `{"process":0,"type":"${type}","f":"write","key":"${key}","value":1}\n`;
   const text = ["é", "è"].map((key) => event("invoke", key) + event("ok", key)).join("");

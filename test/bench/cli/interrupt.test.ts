@@ -17,7 +17,7 @@ function setUp() {
   return { clock, source, lines, exits, interrupt };
 }
 
-test("the first signal asks for an early end, and says how to force it", () => {
+test("the first signal aborts with a warning, but does not exit the process", () => {
   const { source, lines, exits, interrupt } = setUp();
   expect(interrupt.signal.aborted).toBe(false);
   source.emit("SIGTERM");
@@ -26,7 +26,7 @@ test("the first signal asks for an early end, and says how to force it", () => {
   expect(exits).toEqual([]);
 });
 
-test("signals within a second of the first are the same wish", () => {
+test("signals within a second of the first count as the same interrupt", () => {
   const { clock, source, lines, exits } = setUp();
   source.emit("SIGTERM");
   source.emit("SIGTERM");
@@ -34,13 +34,13 @@ test("signals within a second of the first are the same wish", () => {
   source.emit("SIGINT");
   expect(exits).toEqual([]);
   expect(lines).toHaveLength(1);
-  // It counts from the first: whoever goes on asking is heard.
+  // The second is measured from the first signal, so repeated signals eventually force an exit.
   clock.spend(0.001e9);
   source.emit("SIGINT");
   expect(exits).toEqual([130]);
 });
 
-test("after close it hears nothing", () => {
+test("signals are ignored after close", () => {
   const { source, lines, interrupt } = setUp();
   interrupt.close();
   source.emit("SIGINT");

@@ -17,13 +17,13 @@ afterAll(() => {
 });
 
 describe("help", () => {
-  test.each(["engines", "report", "hlog", "generate"])("%s has an example", async (verb) => {
+  test.each(["engines", "report", "hlog", "generate"])("of %s has an example", async (verb) => {
     const { exit, out } = await cli(verb, "--help");
     expect(exit).toBe(0);
     expect(out).toContain(`$ ringbench ${verb}`);
   });
 
-  test("ycsb, its phases, and the program", async () => {
+  test("of ycsb has an example; the main help lists commands and exit codes", async () => {
     for (const argv of [["ycsb"], ["ycsb", "run"], ["ycsb", "load"]]) {
       expect((await cli(...argv, "--help")).out).toContain("$ ringbench ycsb run");
     }
@@ -33,7 +33,7 @@ describe("help", () => {
     expect(out).toContain("130");
   });
 
-  test("fits on a screen, and --all has every flag, before or after it", async () => {
+  test("fits on a screen, and --all before or after --help shows every flag", async () => {
     const commands = Object.keys(await commandSurface()).map((name) => name.split(" "));
     expect(commands.length).toBeGreaterThan(30);
     for (const command of commands) {
@@ -46,20 +46,22 @@ describe("help", () => {
     }
   });
 
-  test("what there is not yet is not in it", async () => {
+  test("mentions faults only for engines, and shows the defaults of flags", async () => {
     for (const verb of ["ycsb", "report", "hlog", "generate"]) {
       const argv = verb === "ycsb" ? [verb, "run"] : [verb];
       const { out } = await cli(...argv, "--help", "--all");
       expect(out).not.toMatch(/faults/);
     }
     const { out } = await cli("engines", "--help", "--all");
-    expect(out).toMatch(/--operations <n>\s+measured operations \(default: as many as\s+records/);
+    expect(out).toMatch(
+      /--operations <n>\s+operations to measure \(default: the number of\s+records/,
+    );
     expect(out).toMatch(
       /--suite <name>\s+db_bench, ycsb, patterns, faults \(default:\s+"db_bench"\)/,
     );
   });
 
-  test("--version", async () => {
+  test("--version prints the version", async () => {
     const { exit, out } = await cli("--version");
     expect(exit).toBe(0);
     expect(out).toMatch(/^\d+\.\d+\.\d+\n$/);
@@ -69,7 +71,7 @@ describe("help", () => {
 describe("engines", () => {
   const quick = ["--engines", "null", "--records", "2000", "--json"];
 
-  test("--json is a result by the schema, with a row for each benchmark and run", async () => {
+  test("--json prints a valid result, with a row for each benchmark and run", async () => {
     const { exit, out, err } = await cli("engines", ...quick, "--repeat", "2", "--dir", dir);
     expect(exit).toBe(0);
     const result = resultSchema.parse(JSON.parse(out));
@@ -95,7 +97,7 @@ describe("engines", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("suite ycsb on an engine with data; --latency off has counts and no latency", async () => {
+  test("suite ycsb with --latency off reports counts but no latencies", async () => {
     const args = [
       "--engines",
       "memory",
@@ -126,7 +128,7 @@ describe("engines", () => {
     expect(result.rows[0]!.notes).toContain("field updates read, merge and write a whole record");
   });
 
-  test("rows are in the order of the engines that were asked for, whoever ran first", async () => {
+  test("rows follow the order of --engines, regardless of which engine ran first", async () => {
     const args = ["--engines", "memory,null", "--benchmarks", "readseq,fillseq", "--seed", "2"];
     const more = ["--records", "200", "--repeat", "2", "--json", "--dir", dir];
     const { out, err } = await inProcessCli("engines", ...args, ...more);
@@ -142,7 +144,7 @@ describe("engines", () => {
     expect(Math.abs(lz4Ratio - 0.5)).toBeLessThan(0.1);
   });
 
-  test("a read with no fill before it finds every record", async () => {
+  test("a read benchmark without a preceding fill finds every record", async () => {
     const args = [
       "--engines",
       "hashlog",
@@ -166,7 +168,7 @@ describe("engines", () => {
     expect(rows[1]!.operations).toBe(500);
   });
 
-  test("an engine without the durability is left out: one line, no row, exit 0", async () => {
+  test("an engine without the requested durability is skipped with a note", async () => {
     const module = path.join(dir, "weak.mjs");
     const nullModule = path.resolve("engines/null/null.ts");
     fs.writeFileSync(
@@ -188,12 +190,14 @@ describe("engines", () => {
     const result = resultSchema.parse(JSON.parse(out));
     expect(result.rows.map((row) => row.engine)).toEqual(["null"]);
     expect(result.skipped).toEqual([
-      { engine: module, reason: "it cannot give durability os, only memory" },
+      { engine: module, reason: "it does not support durability os, only memory" },
     ]);
-    expect(err).toContain("is left out: it cannot give durability os, only memory\n");
+    expect(err).toContain(
+      `skipping engine ${module}: it does not support durability os, only memory\n`,
+    );
   });
 
-  test("open loop has a rate, a law of arrivals, and the generator's lateness", async () => {
+  test("an open-loop row has its rate, arrival process and generator lateness", async () => {
     const load = ["--rate", "20_000", "--arrivals", "poisson", "--concurrency", "4"];
     const args = ["--benchmarks", "readrandom", "--operations", "2e3", "--dir", dir];
     const { exit, out } = await cli("engines", ...quick, ...load, ...args);
@@ -214,7 +218,7 @@ describe("engines", () => {
     expect(schema.required).toContain("rows");
   });
 
-  test("--out writes a report, and report builds it again", async () => {
+  test("--out writes a report, and `report` rebuilds it", async () => {
     const out = path.join(dir, "report");
     const args = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq", "--out", out];
     const first = await fakeCli("engines", ...args);
@@ -233,7 +237,7 @@ describe("engines", () => {
   });
 });
 
-test("report says when it takes the place of another result, and does it", async () => {
+test("report warns when it replaces a different result", async () => {
   const [a, b] = ["a", "b"].map((name) => path.join(dir, "results", name)) as [string, string];
   for (const out of [a, b]) {
     const words = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq"];
@@ -262,12 +266,12 @@ describe("generate and hlog", () => {
     expect(document.counts.reduce((sum: number, each: number) => sum + each, 0)).toBe(10_000);
   });
 
-  test("generate without --json is a table", async () => {
+  test("generate without --json prints a table", async () => {
     const { out } = await cli("generate", "--distribution", "uniform", "--items", "30");
     expect(out).toContain("30 of 30 items were drawn");
   });
 
-  test("hlog reads what a run wrote", async () => {
+  test("hlog reads the histogram log that a run wrote", async () => {
     const out = path.join(dir, "hlog");
     const args = ["--engines", "null", "--records", "300", "--benchmarks", "fillseq", "--out", out];
     await inProcessCli("engines", ...args);

@@ -1,5 +1,5 @@
-// Goal: a store that ringbench does not know is tested, loaded and judged through an adapter of the
-// user, and a bad one is one line.
+// Tests that a database without built-in support can be conformance-tested, loaded and checked
+// through a user's adapter, and that an invalid adapter causes a one-line error.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -22,7 +22,7 @@ const ringbench = (...words: readonly string[]) => runProgram(dir, ...words);
 
 const addressOf = (module: string) => `${module}#files://${dir}/records`;
 
-test("the example keeps the contract, and one with a bug is told what is wrong", () => {
+test("the example adapter conforms, and a buggy one fails with the wrong value shown", () => {
   const fine = ringbench("stores", "conform", "--store", addressOf(TINY));
   expect(fine).toMatchObject({ exit: 0, err: "" });
   expect(fine.out.match(/^pass /gm)).toHaveLength(6);
@@ -31,11 +31,11 @@ test("the example keeps the contract, and one with a bug is told what is wrong",
   fs.writeFileSync(mine, text.replace("(part, value)", "(part, value.slice(1))"));
   const wrong = ringbench("stores", "conform", "--no-scans", "--store", addressOf("./mine.mts"));
   expect(wrong).toMatchObject({ exit: 1, err: "" });
-  expect(wrong.out).toContain("the value of key 112,108,97,105,110 must be [[0,0,13,10]], and is");
+  expect(wrong.out).toContain("the value of key 112,108,97,105,110 must be [[0,0,13,10]], got");
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
 });
 
-test("an experiment measures and judges it, and leaves nothing", () => {
+test("an experiment measures the store, checks its history and removes its records", () => {
   const file = path.join(dir, "mine.yaml");
   const workload = "{name: workloada, records: 20, operations: 300, value: 20}";
   const lines = [`store: "${addressOf(TINY)}"`, `workload: ${workload}`, "load: {clients: 4}"];
@@ -51,7 +51,7 @@ test("an experiment measures and judges it, and leaves nothing", () => {
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
 });
 
-test("what cannot be read or removed at the end is told", () => {
+test("records that cannot be read or removed at the end are reported", () => {
   const stuck = path.join(dir, "stuck.mts");
   const text = fs.readFileSync(TINY, "utf8");
   const clear = "clear: () => rm(dir, { recursive: true, force: true })";
@@ -67,21 +67,19 @@ test("what cannot be read or removed at the end is told", () => {
   expect(ran.out).toContain("5 records that could not be read at the end");
   const [space] = fs.readdirSync(path.join(dir, "records"));
   const told = `stores clear --space ${space!.replace("ringbench-", "")} --store ADDRESS`;
-  expect(ran.err).toContain(`\`ringbench ${told}\` removes them (gone)`);
+  expect(ran.err).toContain(`\`ringbench ${told}\` to remove them (gone)`);
   fs.rmSync(path.join(dir, "records", space!), { recursive: true });
 });
 
-test("a workload that it cannot run is one line, before anything is written", () => {
+test("an unsupported workload is rejected in one line, before anything is written", () => {
   const expiring = ["--preset", "workloada", "-p", "ringbench.expireseconds=5"];
   const ran = ringbench("ycsb", "load", "--store", addressOf(TINY), ...expiring);
   expect(ran).toMatchObject({ exit: 64, out: "" });
-  expect(ran.err).toMatch(
-    /^ringbench: STORE_UNSUPPORTED: .*: leave ringbench.expireseconds out.*\n$/,
-  );
+  expect(ran.err).toMatch(/^ringbench: STORE_UNSUPPORTED: .*: remove ringbench.expireseconds.*\n$/);
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
 });
 
-test("a suite has it beside the engines, and loads what is scanned apart", () => {
+test("`engines` measures the store alongside the engines, also with scans", () => {
   const suite = ["engines", "--suite", "ycsb", "--benchmarks", "workloada,workloade"];
   const sizes = ["--engines", "memory", "--records", "30", "--concurrency", "2", "--json"];
   const ran = ringbench(...suite, ...sizes, "--store", addressOf(TINY));
@@ -92,15 +90,21 @@ test("a suite has it beside the engines, and loads what is scanned apart", () =>
   ]);
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
   const strict = ringbench(...suite, ...sizes, "--store", addressOf(TINY), "--durability", "group");
-  expect(strict.err).toContain("files is left out: its server is set to durability os: give --dur");
+  expect(strict.err).toContain(
+    "skipping engine files: its server is configured for durability os; use --dur",
+  );
 });
 
-test("what is no adapter, or not its address, is one line", async () => {
+test("an invalid or missing adapter module is rejected", async () => {
   fs.writeFileSync(path.join(dir, "empty.mjs"), "export const store = { name: 'x' };");
   const refused = async (address: string) => {
     return (await cli("stores", "clear", "--store", address)).err.trimEnd();
   };
   const empty = `${dir}/empty.mjs`;
-  expect(await refused(`${empty}#x://y`)).toMatch(/exports no ServedKind as store: `connect` is/);
-  expect(await refused(`${dir}/none.ts#x://y`)).toMatch(/there is no module .*none\.ts; give its/);
+  expect(await refused(`${empty}#x://y`)).toMatch(
+    /does not export a valid ServedKind as "store": `connect` is/,
+  );
+  expect(await refused(`${dir}/none.ts#x://y`)).toMatch(
+    /cannot find the module .*none\.ts; specify its/,
+  );
 });

@@ -1,4 +1,5 @@
-// Commands of db_bench and YCSB that are pasted behind `ringbench`: the error says what to write.
+// Tests db_bench and YCSB command lines that are pasted after `ringbench`. The error must say what
+// to write instead.
 
 import { expect, test } from "vitest";
 import { newDir } from "./new-dir.ts";
@@ -10,19 +11,19 @@ test.each([
   ["engines --num=1000", "replace --num with --records"],
   ["engines -num 1000", "replace -num with --records"],
   ["quorum --num 1000", "replace --num with --records"],
-  ["choose --num 1000", "`ringbench choose --help --all` lists them"],
+  ["choose --num 1000", "`ringbench choose --help --all` to list"],
   ["engines --cache-size=1", "replace --cache-size with --cache"],
   ["engines --db=/data", "replace --db with --dir"],
   ["engines --histogram=1", "--histogram (without a value)"],
   ["engines --reads=1000", "replace --reads with --operations"],
   ["engines --writes -1", "replace --writes with --operations"],
-  ["engines --max_background_jobs=4", "leave out --max_background_jobs (no equivalent)"],
-  ["engines --think_time 1ms", 'the nearest is "--think-time"'],
+  ["engines --max_background_jobs=4", "remove --max_background_jobs (no equivalent)"],
+  ["engines --think_time 1ms", 'did you mean "--think-time"?'],
   ["engines --benchmarks readrandomwriterandom", "--suite patterns --benchmarks mix"],
   ["engines --benchmarks fill100K", "fillrandom --value 100000"],
-  ["engines --benchmarks fillseq,stats,mergerandom", "mergerandom is a benchmark of db_bench only"],
+  ["engines --benchmarks fillseq,stats,mergerandom", "mergerandom exists only in db_bench"],
   ["engines --benchmarks readrandom[X5]", "use --repeat"],
-  ["engines --benchmarks readrandm", 'the nearest is "readrandom"'],
+  ["engines --benchmarks readrandm", 'did you mean "readrandom"?'],
   ["db_bench --num=1", "`ringbench engines --benchmarks"],
   ["--num=1 --benchmarks=fillseq", "`ringbench engines --benchmarks"],
   ["ycsb load redis -s -P workloads/workloada", "--store redis://"],
@@ -31,7 +32,7 @@ test.each([
   ["ycsb load rocksdb -P a", "--engine rocksdb"],
   ["ycsb load basic -P a", "--engine null"],
   ["ycsb load hashlog -P a", "--engine hashlog"],
-  ["ycsb load mongodb -P a", 'no equivalent of a YCSB binding "mongodb"'],
+  ["ycsb load mongodb -P a", 'no equivalent of the YCSB binding "mongodb"'],
   ["ycsb load workloadb", "--preset workloadb"],
   ["ycsb load -db site.ycsb.db.RedisClient -P a", "--store redis://"],
   ["ycsb load -jvm-args=-Xmx4g", "has no equivalent"],
@@ -41,24 +42,24 @@ test.each([
   ["load redis -P a", "`ringbench ycsb load`"],
   ["run redis -s -P a", "`ringbench ycsb run`"],
   ["ycsb run --engine null -P absent/workloadc", "--preset workloadc"],
-  [`${YCSB} -p redis.host=a -p redis.port=1`, "redis.* are for a binding of YCSB"],
+  [`${YCSB} -p redis.host=a -p redis.port=1`, "redis.* configure a YCSB binding"],
   [`${YCSB} -p hosts=a`, "use --store ADDRESS"],
   [`${YCSB} -p cassandra.readconsistencylevel=ONE`, "--read-level"],
   [`${YCSB} --records 5`, "-p recordcount=N"],
-  ["engines -target 5", "is --rate here"],
-  ["engines --recordcount 5", "is --records here"],
-])("%s", async (line, advice) => {
+  ["engines -target 5", "use --rate instead"],
+  ["engines --recordcount 5", "use --records instead"],
+])("%s is rejected with advice", async (line, advice) => {
   const { exit, out, err } = await cli(...line.split(" "));
   expect({ exit, out }).toEqual({ exit: 64, out: "" });
   expect(err.split(advice), err).toHaveLength(2);
 });
 
-test("db_bench's flags are translated all at once, and ours are left alone", async () => {
+test("one error translates all db_bench flags, and ignores valid ringbench flags", async () => {
   const line = "engines --benchmarks=fillseq --reads 5 --num=9 --threads=2 --open_files=9 --sync";
   expect((await cli(...line.split(" "))).err).toBe(
-    'ringbench: unknown flag "--num"; in a command from db_bench, ' +
-      "replace --reads with --operations; replace --num with --records; " +
-      "replace --sync with --durability sync; leave out --open_files (no equivalent)\n",
+    'ringbench: unknown flag "--num"; to convert a db_bench command, replace --reads with ' +
+      "--operations; replace --num with --records; replace --sync with --durability sync; " +
+      "remove --open_files (no equivalent)\n",
   );
 });
 
@@ -73,10 +74,10 @@ test.each([
 ])("%s is not replaced by a flag that does the opposite", async (arg) => {
   const { exit, err } = await cli("engines", arg);
   expect(exit).toBe(64);
-  expect(err).toContain(`from db_bench, leave out ${arg.split("=")[0]} (not needed here)`);
+  expect(err).toContain(`a db_bench command, remove ${arg.split("=")[0]} (not needed here)`);
 });
 
-test("the common flags of db_bench have a replacement that engines takes", async () => {
+test("each common db_bench flag has a suggested replacement", async () => {
   const names = `num deletes duration value_size key_size compression_ratio db use_existing_db
     cache_size sync disable_wal use_direct_reads batch_size readwritepercent seek_nexts
     benchmark_read_rate_limit benchmark_write_rate_limit statistics stats_interval report_file
@@ -88,7 +89,7 @@ test("the common flags of db_bench have a replacement that engines takes", async
 });
 
 test.each(["readrandomwriterandom", "updaterandom", "timeseries", "fill100K", "compactall"])(
-  "the flags that are advised for %s run",
+  "the flags that are suggested for %s work",
   async (name) => {
     const refused = await cli("engines", "--benchmarks", name);
     const advised = /: use (.*)/.exec(refused.err)![1]!.split(" ");

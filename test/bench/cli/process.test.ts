@@ -1,4 +1,4 @@
-// What only a process of its own can show: signals, closed pipes, exit codes.
+// Tests behaviour that requires a separate process: signals, closed pipes and exit codes.
 
 import { spawn, spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -30,7 +30,7 @@ interface Ended {
 
 type Kill = (signal?: NodeJS.Signals) => void;
 
-/** Runs the program; `onError` sees standard error as it grows. */
+/** Runs the program, and calls `onError` with all of standard error so far whenever it grows. */
 function run(argv: string[], onError: (err: string, kill: Kill) => void): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [MAIN, ...argv], { cwd: dir });
@@ -49,7 +49,7 @@ function run(argv: string[], onError: (err: string, kill: Kill) => void): Promis
 }
 
 test.runIf(canLimitMemory())(
-  "ycsb runs within its limit of memory, or says that it is too low (needs control groups)",
+  "ycsb runs within its memory limit, or reports that it exceeded it (needs control groups)",
   async () => {
     const words = ["ycsb", "run", "--engine", "null", "--preset", "workloadc", "--json"];
     const sizes = ["-p", "recordcount=10", "-p", "operationcount=10", "--memory"];
@@ -59,12 +59,12 @@ test.runIf(canLimitMemory())(
     });
     const ended = await run([...words, ...sizes, "20MiB"], () => {});
     expect(ended).toMatchObject({ exit: 70, out: "" });
-    expect(ended.err).toContain("it needs more memory than its limit of 20 MiB: raise the limit");
+    expect(ended.err).toContain("exceeded its memory limit of 20 MiB; raise the limit");
   },
 );
 
 describe("Ctrl-C", () => {
-  test("once: the rows there are, labelled partial, exit 130, no data left behind", async () => {
+  test("prints the rows so far as partial, exits with 130 and removes the data", async () => {
     let sent = false;
     const ended = await run(
       ["engines", "--engines", "hashlog", ...ENDLESS, "--json"],
@@ -82,7 +82,7 @@ describe("Ctrl-C", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("ycsb run writes its figures too", async () => {
+  test("makes ycsb run print its partial result", async () => {
     let sent = false;
     const workload = ["--preset", "workloadc", "-p", "recordcount=100", "-p", "operationcount=0"];
     const status = ["-s", "-p", "status.interval=1", "--json"];
@@ -100,10 +100,10 @@ describe("Ctrl-C", () => {
     expect(result.rows[0]!.operations).toBeGreaterThan(0);
   });
 
-  test("doctor says what it saw until then, and leaves no file", async () => {
+  test("makes doctor report its checks so far, and leave no files", async () => {
     let sent = false;
     const ended = await run(["doctor", "--json"], (err, kill) => {
-      if (sent || !err.includes("measuring how long the disk takes")) return;
+      if (sent || !err.includes("measuring disk sync latency")) return;
       sent = true;
       kill();
     });
@@ -115,8 +115,9 @@ describe("Ctrl-C", () => {
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("one wish in two signals, as `timeout` sends it, gives a partial result", async () => {
-    // The signals wait for measured operations, since a result without rows is not saved.
+  test("sent as two signals at once, as `timeout` does, gives a partial result", async () => {
+    // The signals are sent only after some operations were measured, because a result without rows
+    // is not saved.
     const status = ["--warmup", "0", "--stats-interval-seconds", "0.1"];
     let sent = false;
     const ended = await run(
@@ -124,7 +125,7 @@ describe("Ctrl-C", () => {
       (err, kill) => {
         if (sent || !err.includes("since the start")) return;
         sent = true;
-        // Two of one kind could arrive as one.
+        // Two signals of the same kind could be merged into one.
         kill("SIGTERM");
         kill("SIGINT");
       },
@@ -137,7 +138,7 @@ describe("Ctrl-C", () => {
     fs.rmSync(report, { recursive: true });
   });
 
-  test("run names the command that goes on, with all that was allowed and asked for", async () => {
+  test("makes run print the command that resumes it, with the original flags", async () => {
     const file = path.join(dir, "long.yaml");
     fs.writeFileSync(file, "{engine: memory, workload: {name: workloadc, time: 1000s}}");
     const switches = ["--allow-code", "--with-code", "--histories"];
@@ -153,11 +154,11 @@ describe("Ctrl-C", () => {
     fs.rmSync(path.join(dir, "long"), { recursive: true });
   });
 
-  test("again, a second later, ends at once, and still removes the data", async () => {
+  test("repeated after a second exits immediately, and still removes the data", async () => {
     const stuck = path.join(dir, "stuck.mjs");
     const memory = path.resolve("engines/memory/memory.ts");
-    // A store that never answers: only another signal can end this. It ticks, so that the test can
-    // go on sending until it is heard.
+    // This store never responds, so only a second signal can end the run. It prints ticks, and the
+    // test sends a signal for each tick until the process exits.
     fs.writeFileSync(
       stuck,
       `import { memoryModule } from ${JSON.stringify(memory)};
@@ -182,7 +183,7 @@ describe("Ctrl-C", () => {
   });
 });
 
-test("a closed pipe on standard output is no error", async () => {
+test("a closed pipe on standard output is not an error", async () => {
   const child = spawn(process.execPath, [MAIN, "generate", "--distribution", "uniform", "--json"], {
     cwd: dir,
   });
@@ -196,7 +197,7 @@ test("a closed pipe on standard output is no error", async () => {
   expect(exit).toBe(0);
 });
 
-test("output that cannot be written is one line and exit 70", async () => {
+test("unwritable standard output causes a one-line error and exit code 70", async () => {
   if (!fs.existsSync("/dev/full")) return;
   const full = fs.openSync("/dev/full", "w");
   try {
@@ -208,14 +209,14 @@ test("output that cannot be written is one line and exit 70", async () => {
         encoding: "utf8",
       });
       expect({ argv, status }).toEqual({ argv, status: 70 });
-      expect(stderr).toMatch(/^ringbench: standard output cannot be written: ENOSPC.*\n$/);
+      expect(stderr).toMatch(/^ringbench: cannot write to standard output: ENOSPC.*\n$/);
     }
   } finally {
     fs.closeSync(full);
   }
 });
 
-test("an old Node is told so in one line, before anything is loaded", () => {
+test("an outdated Node version is reported in one line, before anything is loaded", () => {
   const old = 'Object.defineProperty(process, "versions", { value: { node: "18.19.1" } })';
   const preload = `data:text/javascript,${encodeURIComponent(old)}`;
   const { status, stderr } = spawnSync(process.execPath, ["--import", preload, MAIN, "--help"], {
@@ -224,15 +225,15 @@ test("an old Node is told so in one line, before anything is loaded", () => {
   });
   expect(status).toBe(70);
   expect(stderr).toBe(
-    "ringbench: needs Node 24 or newer, and this is 18.19.1; " +
-      "install one, put it on the PATH, or use `npx node` if your project has one\n",
+    "ringbench: requires Node 24 or newer, found 18.19.1; install a newer version and put it " +
+      "on the PATH, or use `npx node` if your project includes one\n",
   );
   const { engines } = JSON.parse(fs.readFileSync("package.json", "utf8"));
   expect(engines.node).toBe(">=24");
 });
 
-describe("a simulation", () => {
-  test("Ctrl-C keeps the seeds that were run, labelled partial", async () => {
+describe("sim", () => {
+  test("reports the finished seeds as a partial result after Ctrl-C", async () => {
     let sent = false;
     const flags = ["--scenario", "register", "--seeds", "100000", "--minutes", "0.02", "--json"];
     const { exit, out } = await run(["sim", ...flags], (err, kill) => {
@@ -247,13 +248,14 @@ describe("a simulation", () => {
   });
 });
 
-describe("histories", () => {
-  test("Ctrl-C in the middle of a judgement keeps the verdicts before it", async () => {
+describe("check-history", () => {
+  test("keeps the earlier verdicts after Ctrl-C during a check", async () => {
     const event = (process: number, type: string, f: string, value: unknown) =>
       JSON.stringify({ process, type, f, key: "x", value });
     const quick = path.join(dir, "quick.jsonl");
     fs.writeFileSync(quick, event(0, "invoke", "put", 1));
-    // Writes of unknown outcome, all of them read, and at the end a value that nobody wrote.
+    // This history is slow to check: many writes with unknown outcomes, a read of each, and finally
+    // a read of a value that was never written.
     const calls = Array.from({ length: 40 }, (_, i) => event(i, "invoke", "put", i));
     const asked = Array.from({ length: 40 }, (_, i) => event(100 + i, "invoke", "get", null));
     const answered = Array.from({ length: 40 }, (_, i) => event(100 + i, "ok", "get", i));
@@ -273,7 +275,7 @@ describe("histories", () => {
       child.kill("SIGINT");
     });
     const exit = await new Promise((resolve) => child.on("close", resolve));
-    expect({ exit, err: err.includes("1 of 2 files are not judged") }).toEqual({
+    expect({ exit, err: err.includes("1 of 2 files were not checked") }).toEqual({
       exit: 130,
       err: true,
     });

@@ -1,4 +1,5 @@
-// `run RESULT` for the results of commands: the same command, compared with what it gave before.
+// Tests `run RESULT` on the results of other commands. It reruns the same command, and compares the
+// new result with the old one.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -16,8 +17,11 @@ function resultIn(out: string): Result {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")) as Result;
 }
 
-/** The folder of a result like another one, but for its command. */
-function changed(out: string, name: string, flags: object): string {
+/**
+ * Copies a result into a new folder with some flags of its command replaced, and returns the
+ * folder.
+ */
+function copyWithFlags(out: string, name: string, flags: object): string {
   const result = resultIn(out);
   const [[verb, given]] = Object.entries(result.experiment!) as [[string, object]];
   const folder = path.join(dir, name);
@@ -33,7 +37,7 @@ const ENGINES = ["engines", "--suite", "ycsb", "--benchmarks", "workloadc", "--e
 test.each([
   ["quorum", ["quorum", "--n", "2", "--records", "100", "--operations", "500"]],
   ["engines", [...ENGINES, "memory,null", "--dir", dir, ...SIZES]],
-])("%s: its result has the whole command, which run repeats", async (name, words) => {
+])("the result of %s records the complete command, which run repeats", async (name, words) => {
   const [first, again] = [path.join(dir, name), path.join(dir, `${name}-again`)];
   expect(await inProcessCli(...words, "--out", first)).toMatchObject({ exit: 0 });
   expect(await inProcessCli("run", first, "--out", again)).toMatchObject({ exit: 0 });
@@ -47,7 +51,7 @@ test.each([
   expect(plansOf(other)).toEqual(plansOf(one));
 });
 
-test("ycsb run: records are loaded anew, and no file of the result is written", async () => {
+test("a rerun of ycsb run reloads the records, and ignores the result's output paths", async () => {
   const [first, again] = [path.join(dir, "ycsb"), path.join(dir, "ycsb-again")];
   const store = ["--engine", "memory", "--dir", path.join(dir, "records"), "--preset", "workloada"];
   const sizes = ["-p", "recordcount=50", "-p", "operationcount=200"];
@@ -55,15 +59,18 @@ test("ycsb run: records are loaded anew, and no file of the result is written", 
   expect(await cli("ycsb", "run", ...store, ...sizes, "--out", first)).toMatchObject({ exit: 0 });
   fs.rmSync(path.join(dir, "records"), { recursive: true });
   const { p } = resultIn(first).experiment!["ycsb run"] as { readonly p: readonly string[] };
-  const [elsewhere, file] = [path.join(dir, "elsewhere"), path.join(dir, "figures.txt")];
-  const writing = changed(first, "writing", { dir: elsewhere, p: [...p, `exportfile=${file}`] });
+  const [elsewhere, file] = [path.join(dir, "elsewhere"), path.join(dir, "results.txt")];
+  const writing = copyWithFlags(first, "writing", {
+    dir: elsewhere,
+    p: [...p, `exportfile=${file}`],
+  });
   const ran = await cli("run", writing, "--out", again, "--json");
   expect(ran).toMatchObject({ exit: 0 });
   expect(JSON.parse(ran.out).rows).toMatchObject([{ benchmark: "workloada", operations: 200 }]);
   expect([elsewhere, file].filter((each) => fs.existsSync(each))).toEqual([]);
 });
 
-test("its code runs only if that is allowed, and programs and addresses do not", async () => {
+test("a rerun needs permission for code and commands, and ignores stored addresses", async () => {
   const first = path.join(dir, "mine-first");
   const mine = changedEngine(dir, "mine", "{}");
   const ran = await fakeCli(
@@ -86,15 +93,18 @@ test("its code runs only if that is allowed, and programs and addresses do not",
   expect(resultIn(again).rows[0]!.engine).toBe("mine");
 
   const plain = { engines: "memory" };
-  // Nobody listens there, so that nobody is reached if it is not refused.
+  // Nothing listens on this port, so no server is contacted even if the check fails.
   const place = `127.0.0.1:${await freePort()}`;
   for (const [flags, reason] of [
-    [{ engines: ["memory", "./hidden.mjs"] }, "runs ./hidden.mjs: give --allow-code"],
-    [{ engines: "memory,./hidden.mjs" }, "runs ./hidden.mjs: give --allow-code"],
-    [{ ...plain, rival: "touch it" }, "would run touch it: give --allow-commands"],
-    [{ ...plain, store: `redis://me:secret@${place}` }, `measured redis://${place}, and a result`],
+    [{ engines: ["memory", "./hidden.mjs"] }, "would execute ./hidden.mjs; use --allow-code"],
+    [{ engines: "memory,./hidden.mjs" }, "would execute ./hidden.mjs; use --allow-code"],
+    [{ ...plain, rival: "touch it" }, "would run touch it: use --allow-commands"],
+    [
+      { ...plain, store: `redis://me:secret@${place}` },
+      `measured redis://${place}, but ringbench does not connect`,
+    ],
   ] as const) {
-    const other = changed(again, `refused-${reason.length}-${flags.engines.length}`, flags);
+    const other = copyWithFlags(again, `refused-${reason.length}-${flags.engines.length}`, flags);
     const document = resultIn(other);
     fs.writeFileSync(path.join(other, "result.json"), JSON.stringify({ ...document, modules: [] }));
     const { exit, err } = await cli("run", other);
@@ -102,7 +112,7 @@ test("its code runs only if that is allowed, and programs and addresses do not",
   }
 });
 
-test("engines get the defaults that they had", async () => {
+test("a rerun uses the engine defaults that the result recorded", async () => {
   const out = path.join(dir, "defaults");
   const words = [...ENGINES, "hashlog,memory", ...SIZES, "--dir", dir, "--out", out];
   await fakeCli(...words, "--setting", "hashlog.autoMerge=true");
@@ -131,7 +141,7 @@ test("engines get the defaults that they had", async () => {
   }
 });
 
-test("a result from before says that it cannot be run", async () => {
+test("an old result without an experiment cannot be rerun", async () => {
   const older = path.join(dir, "older.json");
   const { experiment: _, ...result } = resultIn(path.join(dir, "quorum"));
   fs.writeFileSync(older, JSON.stringify(result));
@@ -139,13 +149,13 @@ test("a result from before says that it cannot be run", async () => {
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("no experiment") });
 });
 
-test("an experiment of a database is not run at the address that its result has", async () => {
+test("a rerun of an experiment does not connect to the address in its result", async () => {
   const place = `127.0.0.1:${await freePort()}`;
   const experiment = { workload: "workloada", store: `redis://${place}` };
   const file = path.join(dir, "store.json");
   const result = { ...resultIn(path.join(dir, "quorum")), experiment };
   fs.writeFileSync(file, JSON.stringify(result));
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "store"));
-  const reason = `measured redis://${place}, and a result connects to nobody`;
+  const reason = `measured redis://${place}, but ringbench does not connect to addresses stored in a result`;
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });

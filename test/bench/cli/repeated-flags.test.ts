@@ -1,4 +1,4 @@
-// Flags that are given more than once: no value is dropped without a note.
+// Tests flags that are given more than once. No value may be dropped without a note.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -46,7 +46,7 @@ async function parse(...argv: string[]) {
   return { flags, notes };
 }
 
-/** The flags that name a set: in every command that has them, or in the one that is named. */
+/** The flags whose values form a set. An entry with a command name applies to that command only. */
 const SETS = [
   ...["--engines", "--benchmarks", "--metrics", "--need", "--profiles", "--db-bench-cache"],
   ...["--cluster", "--agents", "--hosts", "--maker-of", "--only-faults", "--only-operations"],
@@ -84,32 +84,32 @@ test.each(commands)("every flag of %j can be given twice", async (names, command
   }
 });
 
-describe("a set", () => {
+describe("a repeated set flag", () => {
   test.each([
     ["engines", "--engines", ["lsm,memory", "memory, hashlog"], "lsm,memory,hashlog"],
     ["engines", "--benchmarks", ["readseq,compact", "readseq"], "readseq,compact,readseq"],
     ["choose", "--need", ["ops > 10,000", "rate > 20,000"], "ops > 10,000,rate > 20,000"],
     ["choose", "--need", ["none", "memory < 1 GB"], "memory < 1 GB"],
     ["choose", "--need", ["none", "none"], "none"],
-  ])("%s %s %j is %s", async (name, flag, values, joined) => {
+  ])("%s %s %j is merged into %s", async (name, flag, values, joined) => {
     const { flags } = await parse(name, ...values.flatMap((value) => [flag, value]));
     expect(flags[flag.slice(2)]).toBe(joined);
   });
 
-  test("beside a file it replaces the file's", async () => {
+  test("replaces the value in a saved file", async () => {
     const file = path.join(newDir(), "choose.yaml");
     fs.writeFileSync(file, "choose:\n  need: first mistake\n");
     const { err } = await cli("choose", file, "--need", "cpu < 1 s", "--need", "second mistake");
-    expect(err).toContain('"second mistake" is no limit');
+    expect(err).toContain('invalid limit "second mistake"');
   });
 });
 
-describe("the note", () => {
+describe("the note about a repeated flag", () => {
   test("is not printed when no value is lost", async () => {
     expect((await parse("engines", "--records", "5", "--records=5")).notes).toEqual([]);
   });
 
-  test("has no passwords", async () => {
+  test("contains no passwords", async () => {
     const stores = ["--store", "redis://me:secret@one", "--store", "redis://me:secret@two"];
     const { notes } = await parse("engines", ...stores);
     expect(notes).toEqual([expect.stringContaining('"redis://two", replaces "redis://one"')]);
@@ -124,7 +124,7 @@ describe("the note", () => {
   });
 
   test.each(["RINGBENCH_LIMITED", "RINGBENCH_DELEGATED"])(
-    "is left to the parent of a process that was restarted with %s",
+    "is not printed again by a process that was restarted with %s",
     async (variable) => {
       vi.stubEnv(variable, "1");
       expect((await parse("engines", "--records", "1", "--records", "2")).notes).toEqual([]);
@@ -132,7 +132,7 @@ describe("the note", () => {
   );
 });
 
-test("a result and a saved command have the values that were used", async () => {
+test("a result and a saved command record only the values that were used", async () => {
   const file = path.join(newDir(), "saved.yaml");
   const sets = "--engines null --engines memory --benchmarks fillseq --benchmarks readseq";
   const args = `engines ${sets} --records 50 --records 60 --json --save`.split(" ");
@@ -149,7 +149,7 @@ test("a result and a saved command have the values that were used", async () => 
 });
 
 describe("the command that a gate measures", () => {
-  test("has each flag once, since base may be a release that keeps only the last", async () => {
+  test("has each flag once, because an old base release keeps only the last value", async () => {
     const notes: string[] = [];
     const given =
       "engines --engines lsm --records 1 --cold --engines=./mine.ts --records 2 --new x";
@@ -165,7 +165,7 @@ describe("the command that a gate measures", () => {
   });
 
   test.each(["run --repeat=2 mine.yaml", "engines --records 1 --records"])(
-    "is passed on as it is if nothing can be merged: %s",
+    "is passed on unchanged if nothing can be merged: %s",
     async (line) => {
       expect((await resolveMeasuredArgs(recordingContext([]), line.split(" "))).join(" ")).toBe(
         line,

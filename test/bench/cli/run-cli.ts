@@ -1,5 +1,5 @@
-// Runs the command line in this process, and keeps what it prints. Output of `--json` must follow
-// the schema of the command.
+// Runs the command line in this process, and captures its output. Any `--json` output is checked
+// against the schema of the command.
 
 import { COMMANDS } from "../../../bench/cli/commands.ts";
 import type { CliContext } from "../../../bench/cli/context.ts";
@@ -23,7 +23,7 @@ export function cli(...argv: string[]): Promise<Ended> {
   return cliAs("ringbench", ...argv);
 }
 
-/** As who calls the program so. */
+/** Runs the command line as if the user had invoked it by the name `program`. */
 export function cliAs(program: string, ...argv: string[]): Promise<Ended> {
   return heardCli(() => {}, argv, program);
 }
@@ -46,7 +46,7 @@ export function inProcessCli(...argv: string[]): Promise<Ended> {
   return cliWith({ executeTrial: executeInProcess }, ...argv);
 }
 
-/** @param hear Gets all that was printed so far, each time that there is more. */
+/** Runs the command line, and passes all output so far to the listener whenever it grows. */
 export async function heardCli(
   hear: (said: Said) => void,
   argv: readonly string[],

@@ -15,7 +15,7 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-save-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
-/** The command of a verb, which does nothing. */
+/** Loads the named command, and replaces its action with a no-op. */
 async function commandOf(verb: string): Promise<Command> {
   const [first, second] = verb.split(" ");
   const top = (await COMMANDS[first!]!.load())(context, () => {});
@@ -24,15 +24,17 @@ async function commandOf(verb: string): Promise<Command> {
   return command.exitOverride().action(() => {});
 }
 
-/** What the action of a command gets. */
+/**
+ * Parses the arguments, and returns the flags and operands that the command's action would receive.
+ */
 async function givenTo(command: Command, words: readonly string[]) {
   await command.parseAsync(words, { from: "user" });
   const { save: _, ...flags } = command.opts();
-  return { flags, behind: command.processedArgs };
+  return { flags, operands: command.processedArgs };
 }
 
 test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
-  "%s: all of its flags are the same after --save",
+  "every flag of %s survives a round trip through --save",
   async (verb) => {
     const command = await commandOf(verb);
     const outputs = ["--save", "--out", "--json", "--dir", "--keep", "--summary", "--junit"];
@@ -41,7 +43,7 @@ test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
     const words = asked.flatMap((option, i) => {
       const flag = option.long ?? option.short!;
       if (option.isBoolean()) return [flag];
-      // A repeatable flag, a list, and a text with commas of its own.
+      // The values cover a repeatable flag, a list, and a string that contains commas.
       const texts = [`a${i},0${i}0`, `1 ms, ${i}: b`];
       const values = Array.isArray(option.defaultValue) ? texts : [texts[i % 2]!];
       return values.flatMap((value) => [flag, value]);
@@ -66,12 +68,12 @@ async function savedBy(verb: string, ...words: string[]): Promise<unknown> {
   return parse(fs.readFileSync(file, "utf8"));
 }
 
-test("a file has what was given, by the names of the help, and no output or password", async () => {
+test("a saved file uses the documented flag names, and omits outputs and passwords", async () => {
   const engines = ["--engines", "lsm,null", "--value-size", "400", "--max-time", "3", "--cold"];
   expect(await savedBy("engines", ...engines, "--dir", "data", "--out", "mine", "--json")).toEqual({
     engines: { engines: ["lsm", null], value: 400, time: "3s", cold: true },
   });
-  // A file that only ever printed its plan would be of no use.
+  // --dry-run is not saved, because the file would then only ever print its plan.
   expect(await savedBy("choose", "--data", "1GB", "--dry-run")).toEqual({
     choose: { data: "1GB" },
   });
@@ -81,14 +83,14 @@ test("a file has what was given, by the names of the help, and no output or pass
   });
 });
 
-test("each value of a repeatable flag stays whole", async () => {
+test("a value of a repeatable flag is not split at commas", async () => {
   const store = "etcd://a:1,b:2";
   expect(await savedBy("choose", "--store", store)).toEqual({ choose: { store } });
   const both = ["--store", store, "--store", "redis://me:secret@c:3"];
   expect(await savedBy("choose", ...both)).toEqual({ choose: { store: [store, "redis://c:3"] } });
 });
 
-test("a flag varies what a file says by an earlier spelling of it", async () => {
+test("a flag overrides a setting that the file has under its old name", async () => {
   const file = path.join(dir, "earlier.yaml");
   fs.writeFileSync(file, "choose: {cacheBytes: 1MiB, clients: 4, scanLength: 7}\n");
   const by = await commandOf("choose");
@@ -98,26 +100,26 @@ test("a flag varies what a file says by an earlier spelling of it", async () => 
 });
 
 test.each([
-  ["engines:\n  engins: lsm", '2:3: unknown flag "--engins"; the nearest is "--engines"'],
+  ["engines:\n  engins: lsm", '2:3: unknown flag "--engins"; did you mean "--engines"?'],
   ["engines:\n  suite: ycsb\n  records: none", "3:3: --records"],
   ["engines:\n  value: {a: 1}", "2:10: expected a value or a list"],
-  ["engines: [lsm]", '1:1: unknown setting "engines"; the nearest is "engine"'],
+  ["engines: [lsm]", '1:1: unknown setting "engines"; did you mean "engine"?'],
   ["engines: {}\nseed: 3", '2:1: unknown setting "seed"'],
-  ["engines: {}\nquorum: {}", "1:1: a file has one command"],
-  ["run: {file: FILE}", "has a command too"],
-])("run refuses %j", async (text, reason) => {
+  ["engines: {}\nquorum: {}", "1:1: the file must contain exactly one command"],
+  ["run: {file: FILE}", "cannot refer to a file with another saved command"],
+])("run rejects the saved command %j", async (text, reason) => {
   const file = path.join(dir, "wrong.yaml");
   fs.writeFileSync(file, text.replace("FILE", file));
   const { exit, err } = await cli("run", file);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });
 
-test("a flag of run that the command of the file lacks is refused with the command", async () => {
+test("run rejects a flag that the saved command does not have, and names the command", async () => {
   const file = path.join(dir, "dry.yaml");
   fs.writeFileSync(file, "engines: {engines: hashlog}\n");
   const { exit, err } = await cli("run", file, "--live");
   expect({ exit, err }).toEqual({
     exit: 64,
-    err: expect.stringContaining('dry.yaml is for engines: unknown flag "--live"'),
+    err: expect.stringContaining('dry.yaml is a saved engines command: unknown flag "--live"'),
   });
 });

@@ -1,4 +1,5 @@
-// Commands that replace files of a user, while every write to a file fails as on a full disk.
+// Tests commands that replace a user's files, while every file write fails as if the disk were
+// full.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -11,7 +12,7 @@ import { cli } from "./run-cli.ts";
 let dir = "";
 const at = (...names: string[]) => path.join(dir, ...names);
 
-/** The limit on the size of files is 0, so each write to one fails with EFBIG. */
+/** Runs the program with a file size limit of 0, so that every file write fails with EFBIG. */
 function withoutRoom(...words: string[]) {
   const command = [process.execPath, path.resolve("bench/cli/main.ts"), ...words];
   const limited = ["-c", 'ulimit -f 0; exec "$@"', "sh", ...command];
@@ -41,15 +42,23 @@ beforeAll(async () => {
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 const COMMANDS = {
-  "a report that is rebuilt": ["report", "one"],
-  "a report over another": ["report", "one", "--out", "two"],
-  "a question": ["choose", "question.yaml", "--reads", "90%", "--save", "question.yaml"],
-  "a test report": ["gate", "compare", "one", "--metrics", "p99 < 9 s", "--junit", "junit.xml"],
+  "rebuilding a report": ["report", "one"],
+  "overwriting another report": ["report", "one", "--out", "two"],
+  "saving a question": ["choose", "question.yaml", "--reads", "90%", "--save", "question.yaml"],
+  "writing a JUnit report": [
+    "gate",
+    "compare",
+    "one",
+    "--metrics",
+    "p99 < 9 s",
+    "--junit",
+    "junit.xml",
+  ],
 };
 
 for (const [what, words] of Object.entries(COMMANDS)) {
-  test(`${what}: no file is lost, and the message names the one that was to be written`, () => {
-    // Rebuilt by another version, or changed by a person: there is something to write.
+  test(`${what} changes no file, and the error names the file that could not be written`, () => {
+    // Modify the report, as another version or a user might, so that it has to be rewritten.
     fs.appendFileSync(at("one/report.html"), "<!-- seen -->\n");
     const before = contentOf(dir);
     const { exit, err } = withoutRoom(...words);
@@ -63,7 +72,7 @@ for (const [what, words] of Object.entries(COMMANDS)) {
   });
 }
 
-test("a result stays as a person has formatted it when its report is rebuilt", async () => {
+test("rebuilding a report preserves the user's formatting of result.json", async () => {
   const text = JSON.stringify(makeResult([makeRow()]), null, 2);
   fs.mkdirSync(at("pretty"));
   fs.writeFileSync(at("pretty/result.json"), text);
@@ -72,7 +81,7 @@ test("a result stays as a person has formatted it when its report is rebuilt", a
   expect(fs.existsSync(at("pretty/report.html"))).toBe(true);
 });
 
-test("a large result has the same report, with histograms from another thread", async () => {
+test("a large result, whose histograms are decoded in a worker, gets the same report", async () => {
   const result = makeResult([makeRow(), makeRow({ run: 2 })]);
   const reportOf = async (name: string, filler: string) => {
     fs.mkdirSync(at(name));

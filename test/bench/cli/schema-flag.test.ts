@@ -1,4 +1,5 @@
-// Goal: every command with `--json` has a schema, prints it, and is held to it by all other tests.
+// Tests that every command with `--json` has a schema and prints it. All other CLI tests check
+// their output against these schemas (see check-output.ts).
 
 import { expect, test } from "vitest";
 import { DOCUMENTS } from "../../../reports/model/documents.ts";
@@ -6,7 +7,7 @@ import { commandSurface } from "../../promises/surface.ts";
 import { checkOutput } from "./check-output.ts";
 import { cli } from "./run-cli.ts";
 
-test("the table of documents has exactly the commands with --json", async () => {
+test("DOCUMENTS lists exactly the commands that have --json", async () => {
   const commands = Object.entries(await commandSurface());
   const withJson = commands.filter(([, flags]) => flags.includes("--json")).map(([name]) => name);
   const listed = Object.keys(DOCUMENTS).filter((name) => !name.includes(" --"));
@@ -18,7 +19,7 @@ test.each([
   ["gate ab", "base"],
   ["charts", "files"],
   ["cluster start", "pid"],
-])("%s --schema needs no argument, and allows additions", async (command, field) => {
+])("%s --schema needs no argument, and allows additional fields", async (command, field) => {
   const { exit, out, err } = await cli(...command.split(" "), "--schema");
   expect({ exit, err }).toEqual({ exit: 0, err: "" });
   const schema = JSON.parse(out);
@@ -26,7 +27,7 @@ test.each([
   expect(schema.additionalProperties).toBeUndefined();
 });
 
-test("tests refuse output with an unknown field or a wrong type", () => {
+test("checkOutput rejects an unknown field or a wrong type", () => {
   const check = (document: object) => () => {
     checkOutput(["gate", "calibrate", "--json"], `${JSON.stringify(document)}\n`);
   };

@@ -1,5 +1,5 @@
-// As much of a terminal as a view that draws over itself needs: lines, and the few escapes that
-// move the cursor and clear.
+// A minimal terminal emulator for views that redraw in place. It supports lines, and the few escape
+// sequences that move the cursor and erase text.
 
 export class Terminal {
   readonly isTTY = true;
@@ -18,18 +18,18 @@ export class Terminal {
 
   readonly write = (text: string): void => {
     this.text += text;
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: escapes are what this is about.
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: the emulator parses escapes.
     for (const [part] of text.matchAll(/\x1b\[\d*[A-Za-z]|[\s\S]/g)) this.#put(part);
   };
 
-  /** What a reader sees, without what is empty at the end. */
+  /** The visible lines, without trailing empty ones. */
   get screen(): string[] {
     const lines = [...this.#lines];
     while (lines.at(-1) === "") lines.pop();
     return lines;
   }
 
-  /** The cursor stands at the start of an empty line, as a prompt wants it. */
+  /** Whether the cursor is at the start of an empty line, where a shell prompt should appear. */
   get isAtLineStart(): boolean {
     return this.#column === 0 && this.#lines[this.#row] === "";
   }
@@ -46,13 +46,12 @@ export class Terminal {
       this.#lines.length = this.#row + 1;
     } else if (part.startsWith("\x1b") && part.endsWith("A")) {
       this.#row = Math.max(0, this.#row - Number(part.slice(2, -1)));
-    } else if (part.startsWith("\x1b")) throw new Error(`an escape that is not known: ${part}`);
+    } else if (part.startsWith("\x1b")) throw new Error(`unsupported escape sequence: ${part}`);
     else {
       this.#lines[this.#row] =
         this.#line.slice(0, this.#column) + part + this.#line.slice(this.#column + 1);
       this.#column++;
-      if (this.#column > this.columns)
-        throw new Error("a line is longer than the terminal is wide");
+      if (this.#column > this.columns) throw new Error("a line exceeds the width of the terminal");
     }
   }
 

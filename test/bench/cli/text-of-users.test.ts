@@ -1,5 +1,5 @@
-// A name that a terminal, the log of a CI job, Markdown, XML and a spreadsheet would act on,
-// through everything that prints it.
+// Passes a hostile name through every output. Unless it is escaped, the name would be interpreted
+// by a terminal, a CI log, Markdown, XML and a spreadsheet.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -11,9 +11,9 @@ import { cli } from "./run-cli.ts";
 
 const NAME =
   "=1+1;=2\n=3\x1b[2J\n::error::a <img src=x> *b* | ##[warning]c\x00\u202e%0A::notice::d";
-/** No line of these may be there: GitHub would act on it. */
+/** Matches GitHub workflow commands, which must not appear in the output. */
 const COMMAND = /^\s*::|##\[/m;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: they are what must not be there.
+// biome-ignore lint/suspicious/noControlCharactersInRegex: the test looks for them.
 const CONTROL = /[\0-\x08\v-\x1f\x7f-\x9f\u202e]/;
 let dir = "";
 const file = (name: string) => path.join(dir, name);
@@ -38,7 +38,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 
-test("a gate tells of it in four formats, and each has it as text", async () => {
+test("a gate escapes the name in its table, annotations, summary and JUnit report", async () => {
   vi.stubEnv("GITHUB_ACTIONS", "true");
   vi.stubEnv("GITHUB_OUTPUT", file("output"));
   const flags = ["--junit", file("junit.xml"), "--summary", file("summary.md")];
@@ -67,7 +67,7 @@ test("a gate tells of it in four formats, and each has it as text", async () => 
   expect(junit.match(/<(?!\/)[^>]*>/g)).toHaveLength(3 + 2 * 3);
 });
 
-test("programs get it as it is: in JSON, and as the value of a key", async () => {
+test("machine-readable output keeps the name unchanged", async () => {
   vi.stubEnv("GITHUB_ACTIONS", "true");
   const { out } = await cli("gate", "compare", file("base.json"), file("head.json"), "--json");
   expect(out).not.toMatch(COMMAND);
@@ -78,7 +78,7 @@ test("programs get it as it is: in JSON, and as the value of a key", async () =>
   expect(written).toBe(NAME);
 });
 
-test("tables, errors and histories on the terminal", async () => {
+test("tables, errors and histories on the terminal contain no control characters", async () => {
   const words = [
     ["gate", "baseline", file("base.json")],
     ["gate", "compare", file(`absent ${NAME.replace("\0", "")}`), file("head.json")],
@@ -95,7 +95,7 @@ test("tables, errors and histories on the terminal", async () => {
   }
 });
 
-test("a report: the page, the tables for spreadsheets, and the logs of histograms", async () => {
+test("a report escapes the name in its page, CSV files and histogram logs", async () => {
   const { exit, err } = await cli("report", file("base.json"), "--out", file("report"));
   expect(exit, err).toBe(0);
   const read = (name: string) => fs.readFileSync(path.join(file("report"), name), "utf8");

@@ -1,4 +1,4 @@
-// A compaction policy of the user is code of his, as an engine is.
+// Tests that a custom compaction policy is treated as user code, like a custom engine.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -19,19 +19,19 @@ const resultIn = (out: string): Result => {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
 };
 
-test("an experiment measures an edited policy again, and nothing else", async () => {
+test("an experiment reruns only the runs whose policy was edited", async () => {
   writePolicy(4);
   const file = path.join(dir, "mine.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
   fs.writeFileSync(file, `engine: {name: lsm, compaction: [leveled, ${mine}]}\n${workload}\n`);
   const run = () => fakeCli("run", file, "--out", path.join(dir, "edited"));
   expect(await run()).toMatchObject({ exit: 0 });
-  expect((await run()).err).toContain("2 of them are done already");
+  expect((await run()).err).toContain("2 of them are already complete");
   writePolicy(5);
-  expect((await run()).err).toContain("1 of them is done already");
+  expect((await run()).err).toContain("1 of them is already complete");
 });
 
-test("the imports of a policy are part of its code, and a result carries them", async () => {
+test("the imports of a policy count as its code, and are embedded in the result", async () => {
   const home = path.join(dir, "imports");
   const [policy, knobs] = [path.join(home, "policies", "p.mts"), path.join(home, "knobs.mts")];
   fs.mkdirSync(path.dirname(policy), { recursive: true });
@@ -49,9 +49,9 @@ test("the imports of a policy are part of its code, and a result carries them", 
   await fakeCli("run", file, "--out", out);
   setRuns(5);
   const changed = await cli("run", out, "--allow-code", "--out", `${out}-changed`);
-  expect(changed).toMatchObject({ exit: 64, err: expect.stringContaining(`needs ${knobs}`) });
+  expect(changed).toMatchObject({ exit: 64, err: expect.stringContaining(`requires ${knobs}`) });
   const edited = await fakeCli("run", file, "--with-code", "--out", out);
-  expect(edited.err).toContain("1 of them is done already");
+  expect(edited.err).toContain("1 of them is already complete");
 
   fs.rmSync(home, { recursive: true });
   const refused = await cli("run", out, "--out", `${out}-refused`);
@@ -63,7 +63,7 @@ test("the imports of a policy are part of its code, and a result carries them", 
 
 const SIZES = ["--records", "50", "--operations", "50", "--benchmarks", "workloada"];
 
-test("a result carries a policy, which runs only if that is allowed", async () => {
+test("a policy that is embedded in a result runs only with --allow-code", async () => {
   writePolicy(4);
   const file = path.join(dir, "carried.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";

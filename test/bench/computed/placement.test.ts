@@ -1,4 +1,5 @@
-// Figures of placement beside the formula of random tokens, and those of a ring that is wrong.
+// Compares the placement metrics with the formula for random tokens, and checks that they expose an
+// unbalanced ring.
 
 import { describe, expect, test } from "vitest";
 import { computePlacement } from "../../../bench/computed/placement.ts";
@@ -12,25 +13,28 @@ import { Random } from "../../../workloads/random.ts";
 const NODES = 100;
 const SIZES = { nodes: NODES, rings: 20 };
 
-test.each([1, 4, 16])("%i tokens of a node at random spread as the formula says", (tokens) => {
+test.each([1, 4, 16])("the spread of %i random tokens per node matches the formula", (tokens) => {
   const settings = { ...SIZES, strategy: "plain-random", tokens } as const;
   const { spread } = computePlacement(settings, new Random(1));
   const expected = Math.sqrt((NODES - 1) / (NODES * tokens + 1));
-  // Three standard deviations of the mean of 20 rings.
+  // The tolerance is three standard deviations of the mean of 20 rings.
   expect(Math.abs(spread / expected - 1)).toBeLessThan(0.07);
 });
 
-test.each(["random-tokens", "fixed-partitions"] as const)("%s is even", (strategy) => {
-  // With 8 tokens and 64 nodes, each has the same number of partitions.
-  const settings = { strategy, nodes: 64, tokens: 8, rings: 1 };
-  const { spread, efficiency } = computePlacement(settings, new Random(1));
-  expect(spread).toBeLessThan(1e-6);
-  expect(efficiency).toBeGreaterThan(0.999);
-});
+test.each(["random-tokens", "fixed-partitions"] as const)(
+  "%s distributes keys evenly",
+  (strategy) => {
+    // With 8 tokens and 64 nodes, every node has the same number of partitions.
+    const settings = { strategy, nodes: 64, tokens: 8, rings: 1 };
+    const { spread, efficiency } = computePlacement(settings, new Random(1));
+    expect(spread).toBeLessThan(1e-6);
+    expect(efficiency).toBeGreaterThan(0.999);
+  },
+);
 
 describe("a claim about a placement", () => {
   const good = fixedPartitions(512);
-  /** The second node has nothing, and the first one has its part too. */
+  /** A faulty strategy that assigns the second node's partitions to the first node. */
   const wrong: RingStrategy = {
     ...good,
     place: (...given) => {
@@ -42,7 +46,7 @@ describe("a claim about a placement", () => {
   test.each([
     ["holds", good],
     ["fails", wrong],
-  ])("%s", (verdict, strategy) => {
+  ])("%s, depending on whether the ring is balanced", (verdict, strategy) => {
     const rows = [1, 2].map((run) => {
       const settings = { strategy: "fixed-partitions", nodes: 64, tokens: 8, rings: 1 } as const;
       const figures = computePlacement(settings, new Random(run), strategy);

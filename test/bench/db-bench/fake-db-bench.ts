@@ -1,5 +1,5 @@
-// A program that stands for db_bench: it prints what that prints, for benchmarks that it does not
-// run. It is told how to behave by FAKE_DB_BENCH, and keeps its words in calls.txt of its folder.
+// A fake db_bench, which prints db_bench's output without running any benchmark. The variable
+// FAKE_DB_BENCH selects its behaviour. It appends its arguments to calls.txt in its folder.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -41,7 +41,7 @@ for (const name of flag("benchmarks").split(",")) {
 }
 `;
 
-/** What is printed of one benchmark: 1000 operations, 62 % found. */
+/** The output of one benchmark: 1000 operations, with 62 % of the keys found. */
 export const BLOCK = `DB path: [/somewhere]
 NAME : 2.000 micros/op 500000 ops/sec 0.002 seconds 1000 operations;   55.3 MB/s (620 of 1000 found)
 
@@ -71,13 +71,13 @@ Interval stall: 00:01:02.500 H:M:S, 12.0 percent
 
 export interface FakeDbBench {
   readonly dir: string;
-  /** The words of each call, without those for the version. */
+  /** Returns the arguments of each call, except for calls with --version or --help. */
   calls(): string[][];
-  /** Ends its use: the PATH is as it was. */
+  /** Deletes the fake, and restores PATH. */
   remove(): void;
 }
 
-/** Puts it on the PATH before all else. */
+/** Writes the fake to a temporary folder, and prepends that folder to PATH. */
 export function installFakeDbBench(): FakeDbBench {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-fake-"));
   const calls = path.join(dir, "calls.txt");

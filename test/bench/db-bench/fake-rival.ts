@@ -1,5 +1,6 @@
-// A rival as a user may write one: it takes db_bench's flags and prints its lines, for benchmarks
-// that it does not run. Words before the flags tell it how to behave.
+// A fake rival: an external benchmark program, as a user might write one. It accepts db_bench's
+// flags and prints db_bench's output without running any benchmark. Its first argument selects its
+// behaviour.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -20,8 +21,8 @@ const ballast = Buffer.alloc(mode === "large" ? 300e6 : 0, 1);
 if (mode === "silent") process.exit(0);
 for (const name of flag("benchmarks").split(",")) {
   if (name === "waitforcompaction") {
-    const figures = " : 60000.0 micros/op 16 ops/sec 0.060 seconds 1 operations;";
-    if (mode === "waits") console.log(name + figures);
+    const timing = " : 60000.0 micros/op 16 ops/sec 0.060 seconds 1 operations;";
+    if (mode === "waits") console.log(name + timing);
     continue;
   }
   console.log("DB path: [" + flag("db") + "]");
@@ -40,7 +41,7 @@ for (const name of flag("benchmarks").split(",")) {
   const rate = " : 2.000 micros/op 500000 ops/sec " + (count * 2e-6).toFixed(3) + " seconds ";
   console.log(name + rate + count + " operations;   10.0 MB/s" + found);
   if (mode === "large") {
-    // It stays until the test has seen its row, and holds on to the memory.
+    // Stay alive and keep the memory allocated until the test has seen this row.
     console.log("DB path: [" + flag("db") + "]");
     setInterval(() => ballast.length, 1000);
     break;
@@ -48,7 +49,7 @@ for (const name of flag("benchmarks").split(",")) {
 }
 `;
 
-/** Writes it into the folder, and returns its path. */
+/** Writes the fake rival into the folder, and returns its path. */
 export function writeFakeRival(dir: string): string {
   const program = path.join(dir, "a mock");
   fs.writeFileSync(program, PROGRAM, { mode: 0o755 });

@@ -1,4 +1,5 @@
-// Goal: each row of a rival has the costs of its own benchmark, and a wrong time is detected.
+// Tests that each row of an external benchmark program has the costs of its own benchmark only, and
+// that an implausible reported time is detected.
 
 import { expect, test } from "vitest";
 import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
@@ -11,7 +12,7 @@ import { VirtualTime } from "../virtual-time.ts";
 const ROW = { notes: [] } as unknown as Row;
 const MB = 1e6;
 
-/** A program that a test runs in virtual time. */
+/** Starts a simulated program, which the test drives in virtual time. */
 function startProgram() {
   const time = new VirtualTime();
   const state = { cpuNs: 0, sinceNs: 0, cores: 0, anonymousBytes: MB, hasExited: false };
@@ -33,7 +34,7 @@ function startProgram() {
   return { monitor, state, work, report };
 }
 
-test("the costs exclude earlier benchmarks, and what happened between them", async () => {
+test("the costs exclude earlier benchmarks and the work between benchmarks", async () => {
   const { work, report } = startProgram();
   await work(3, 2, 500 * MB);
   const fill = report(3)(ROW);
@@ -58,7 +59,7 @@ test("the costs include a wait for compactions that the program has timed", asyn
   expect(costs!.peakAnonymousBytes).toBe(300 * MB);
 });
 
-test("a program that exits with its last line has costs; one never seen has none", async () => {
+test("a program that exits after its last line has costs only if it was sampled", async () => {
   const seen = startProgram();
   await seen.work(1, 1, 100 * MB);
   seen.state.hasExited = true;
@@ -77,7 +78,7 @@ test("the CPU time of a short benchmark is marked as rough, and never shown as 0
   expect(computeCostMetrics(row).cpuNsPerOperation).toBeUndefined();
 });
 
-test("a program that prints all lines at its end gets a note instead of wrong costs", async () => {
+test("a program that buffers its output gets a note instead of wrong costs", async () => {
   const { work, report } = startProgram();
   await work(3, 2, 500 * MB);
   await work(2, 1, 100 * MB);
@@ -89,14 +90,17 @@ test.each([
   [6, false, undefined],
   [4, false, true],
   [4, true, undefined],
-])("of 6 s, %i reported with setup %s: invalid is %s", async (seconds, hasSetup, invalid) => {
-  const { monitor, work, report } = startProgram();
-  monitor.noteBegin();
-  await work(6, 1, 100 * MB);
-  expect(report(seconds, hasSetup)(ROW).invalid).toBe(invalid);
-});
+])(
+  "6 s of work reported as %i s, with setup %s, gives invalid = %s",
+  async (seconds, hasSetup, invalid) => {
+    const { monitor, work, report } = startProgram();
+    monitor.noteBegin();
+    await work(6, 1, 100 * MB);
+    expect(report(seconds, hasSetup)(ROW).invalid).toBe(invalid);
+  },
+);
 
-test("a script's usage includes its running children, and those that it has waited for", () => {
+test("a script's usage includes its running children and its reaped children", () => {
   const status = (kilobytes: number) => `RssAnon: ${kilobytes} kB\nRssFile: 1 kB\nRssShmem: 0 kB\n`;
   const stat = (ticks: string) => `1 (a) b) S 0 0 0 0 0 0 0 0 0 0 ${ticks} 20 0`;
   const files = systemFiles({

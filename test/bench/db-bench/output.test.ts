@@ -14,8 +14,8 @@ function read(text: string): { reports: NativeReport[]; warnings: readonly strin
   return { reports, warnings: output.warnings };
 }
 
-describe("what db_bench prints", () => {
-  test("throughput, what was found, histogram and statistics", () => {
+describe("DbBenchOutput", () => {
+  test("parses the throughput, the keys found, the histogram and the statistics", () => {
     const { reports } = read(BLOCK.replaceAll("NAME", "readrandom  "));
     expect(reports).toHaveLength(1);
     expect(reports[0]).toMatchObject({
@@ -37,7 +37,7 @@ describe("what db_bench prints", () => {
     expect(histogram!.buckets[1]).toEqual({ from: 1, to: 2, count: 500 });
   });
 
-  test("a name as long as its column, no histogram, a message with parts, warnings", () => {
+  test("parses long names, rows without a histogram, compound messages and warnings", () => {
     const lines = [
       "WARNING: Assertions are enabled; benchmarks unnecessarily slow",
       "readwhilewriting :   5.010 micros/op 199580 ops/sec 0.501 seconds 900 operations;",
@@ -54,7 +54,7 @@ describe("what db_bench prints", () => {
     expect(warnings).toEqual(["Assertions are enabled; benchmarks unnecessarily slow"]);
   });
 
-  test("without statistics, a report ends where the next begins, or with the output", () => {
+  test("without statistics, ends a report at the next one or at the end of output", () => {
     const names: string[] = [];
     const output = new DbBenchOutput(({ name }) => names.push(name));
     const result = " : 2.0 micros/op 500000 ops/sec 0.5 seconds 900 operations; 10.0 MB/s";
@@ -70,16 +70,16 @@ describe("what db_bench prints", () => {
     expect(output.settings).toEqual(["Keys: 16 bytes each"]);
   });
 
-  test("nothing is reported before the last line of the statistics", () => {
+  test("reports nothing before the last line of the statistics", () => {
     const cut = BLOCK.slice(0, BLOCK.indexOf("Interval stall"));
     expect(read(cut).reports).toEqual([]);
   });
 });
 
-describe("latencies", () => {
+describe("computeNativeLatency", () => {
   const [histogram] = read(BLOCK.replaceAll("NAME", "x")).reports[0]!.histograms;
 
-  test("percentiles are those that db_bench 7.8.3 printed of the same buckets", () => {
+  test("matches the percentiles that db_bench 7.8.3 printed for the same buckets", () => {
     const table = [
       ...[
         [2, 3, 57],
@@ -107,19 +107,19 @@ describe("latencies", () => {
     expect(printed).toEqual(["7.71", "7.25", "14.81", "74.19", "2795.00"]);
   });
 
-  test("p95, which it does not print, is interpolated like the others", () => {
+  test("interpolates p95, which db_bench does not print, like the other percentiles", () => {
     const latency = computeNativeLatency([histogram!])!;
     expect(latency.mean).toBe(2000);
     expect(latency.max).toBe(40_000);
-    // By hand: 500 of 1000 lie (500 - 200) / 500 into the second bucket.
+    // Sample 500 of 1000 lies (500 - 200) / 500 of the way into the second bucket.
     expect(latency.p50).toBeCloseTo(1600, 6);
-    // 950: (950 - 850) / 130 into the fourth.
+    // Sample 950 lies (950 - 850) / 130 of the way into the fourth bucket.
     expect(latency.p95).toBeCloseTo(1000 * (3 + 100 / 130), 6);
     expect(latency.p99).toBeCloseTo(1000 * (4 + (2 * 10) / 18), 6);
     expect(latency.p999).toBeCloseTo(34_000, 6);
   });
 
-  test("never beyond the smallest and the largest", () => {
+  test("clamps percentiles to the minimum and the maximum", () => {
     const one = { what: "op", count: 1, average: 7, min: 7, max: 7 };
     const latency = computeNativeLatency([{ ...one, buckets: [{ from: 6, to: 10, count: 1 }] }])!;
     expect(latency).toEqual({ mean: 7000, p50: 7000, p95: 7000, p99: 7000, p999: 7000, max: 7000 });
@@ -127,7 +127,7 @@ describe("latencies", () => {
     expect(computeNativeLatency([{ ...one, count: 0, buckets: [] }])).toBeUndefined();
   });
 
-  test("of several histograms together", () => {
+  test("merges several histograms", () => {
     const part = (count: number, from: number, to: number) => ({
       what: "op",
       count,
@@ -143,12 +143,12 @@ describe("latencies", () => {
   });
 });
 
-describe("ticks", () => {
+describe("DbBenchProgress", () => {
   const tick = (thread: number, operations: number, all: number, seconds: number, since: number) =>
     `2026/01/01-00:00:00  ... thread ${thread}: (${operations},${all}) ops and ` +
     `(${operations / seconds}.0,1.0) ops/second in (${seconds}.000000,${since}.000000) seconds`;
 
-  test("one thread: progress and intervals, the last of what is left", () => {
+  test("reports one thread's progress, and puts the remainder in a last interval", () => {
     const ticks = new DbBenchProgress(1, 1000);
     expect(ticks.parseLine("... finished 100 ops")).toBeUndefined();
     expect(ticks.parseLine(tick(0, 300, 300, 1, 1))).toEqual({
@@ -169,7 +169,7 @@ describe("ticks", () => {
     ]);
   });
 
-  test("several threads add up; one that only writes beside them is none of them", () => {
+  test("sums the threads, and ignores an extra background writer thread", () => {
     const ticks = new DbBenchProgress(2, 1000);
     ticks.parseLine(tick(0, 100, 100, 1, 1));
     expect(ticks.parseLine(tick(1, 200, 200, 1, 1))).toMatchObject({

@@ -98,8 +98,8 @@ const BUGS: readonly Planted[] = [
     engine: "lsm",
     fault: "power loss",
     durability: "os",
-    file: "lsm/table-writer.ts",
-    from: "this.#file.syncSync();",
+    file: "lsm/background.ts",
+    from: "file.syncSync();",
     to: "",
   },
   {

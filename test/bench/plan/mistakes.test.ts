@@ -295,8 +295,8 @@ test.each<[string[], string]>([
 test("reports all mistakes, in the order of the file", async () => {
   const lines = ["target: simm", "workload: {name: workloada, valeu: 5}", "repeat: x"];
   await expect(planned(...lines)).rejects.toThrow(
-    '1:9: unknown target "simm"; did you mean "sim"?; ' +
-      '2:29: unknown setting "valeu"; did you mean "value"?; ' +
+    '1:9: unknown target "simm"; did you mean "sim"? ' +
+      '2:29: unknown setting "valeu"; did you mean "value"? ' +
       '3:9: "x" is not an integer, such as 5000 or 1M',
   );
 });

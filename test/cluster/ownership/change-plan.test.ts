@@ -154,7 +154,7 @@ describe("a ring change that would lose replicas", () => {
     const two = [...nodesOf(3), ...nodesOf(1, "b")];
     const wide = createKeyspace({ name: "wide", replicas: { a: 3, b: 1 } });
     const ring = ringOf(two, wide.replicas);
-    const sentence = "keyspace wide requires 1 replicas in b, but only 0 would remain";
+    const sentence = "keyspace wide requires 1 replica in b, but only 0 would remain";
     expect(messageOf(() => planned({ leave: ["b1"] }, ring, [wide]))).toContain(sentence);
     const { preview, change } = planned({ leave: ["b1"], force: true }, ring, [wide]);
     expect(preview.losses).toEqual([sentence]);

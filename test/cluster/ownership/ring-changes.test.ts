@@ -118,7 +118,7 @@ test("a lost data centre can be removed with force, and the rest keep serving", 
     cluster.kill("n4");
     const node = nodeOf(cluster, "n1");
     const asked = node.changeRing({ gone: ["n4"] });
-    await expect(asked).rejects.toMatchObject(refusal("requires 1 replicas in dc2"));
+    await expect(asked).rejects.toMatchObject(refusal("requires 1 replica in dc2"));
     const { losses } = await node.changeRing({ gone: ["n4"], force: true });
     expect(losses).toHaveLength(1);
     for (let i = 0; i < 100 && node.ownership.step !== "stable"; i++) await cluster.sleep(200);

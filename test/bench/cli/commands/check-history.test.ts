@@ -152,7 +152,7 @@ describe("check-history", () => {
     expect(err).toContain(message);
   });
 
-  test("a failed cas with an unknown error counts as never run, and is told", async () => {
+  test("a failed cas with an unrecognised error counts as never executed", async () => {
     const lines = (error: string) =>
       `0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :cas [1 2]\n1 :fail :cas [1 2]${error}`;
     const flags = ["--model", "cas-register", "--format", "jepsen-log"];
@@ -160,7 +160,7 @@ describe("check-history", () => {
     const text = await cli("check-history", odd, ...flags);
     expect(text.exit).toBe(0);
     expect(text.out).toContain(
-      "1 failed cas has an unrecognised error: it counts as never executed",
+      "1 failed cas operation has an unrecognised error: it counts as never executed",
     );
     const { out } = await cli("check-history", odd, ...flags, "--json");
     expect(JSON.parse(out)).toMatchObject({ linearizable: true, unknownErrors: 1 });
@@ -219,16 +219,16 @@ describe("check-history", () => {
       "an unknown model",
       "[]",
       ["--model", "regster", "--format", "edn"],
-      "it is one of register, ",
+      "expected one of register, ",
     ],
     [
       "an unknown format",
       "[]",
       ["--model", "mutex", "--format", "json"],
-      "it is one of jepsen-log, ",
+      "expected one of jepsen-log, ",
     ],
-    ["a missing --model", "[]", ["--format", "edn"], "needs --model, one of register"],
-    ["a missing --format", "[]", ["--model", "mutex"], "needs --format, one of jepsen-log"],
+    ["a missing --model", "[]", ["--format", "edn"], "requires --model, one of register"],
+    ["a missing --format", "[]", ["--model", "mutex"], "requires --format, one of jepsen-log"],
     ["--max-states 0", "[]", [...FLAGS, "--max-states", "0"], "must be at least 1"],
   ])("rejects %s with a one-line error and exit code 64", async (_, text, flags, message) => {
     const { exit, out, err } = await cli("check-history", file("bad.in", text), ...flags, "--json");

@@ -176,9 +176,11 @@ describe("a broken engine", () => {
       "rule R6: an acknowledged write is as durable as the durability level guarantees",
     );
     expect(out).toContain("claimed by supports.durability sync");
-    expect(out).toContain("seen: 8 writes issued in one tick at level sync caused only 0 syncs");
+    expect(out).toContain(
+      "observed: 8 writes issued in one tick at level sync caused only 0 syncs",
+    );
     expect(out).toMatch(
-      /again: npm run -s ringbench -- conform \S+ --seed 1 --filter 'power: at level sync/,
+      /to reproduce: npm run -s ringbench -- conform \S+ --seed 1 --filter 'power: at level sync/,
     );
   });
 });
@@ -224,7 +226,7 @@ describe("an engine that hangs or crashes its process", () => {
       "basics: getMany keeps the order, with absent and repeated keys",
       "basics: the caller may reuse its buffers as soon as a call returns",
     ]);
-    const why = "unhandled rejection: Error: nobody waited for this";
+    const why = "unhandled rejection: Error: deliberately unhandled";
     for (const { message } of failed) expect(message).toBe(why);
     expect(document.passed).toBe(document.cases.length - 3);
   });
@@ -275,17 +277,17 @@ describe("a compaction policy", () => {
   });
 
   test("that is built in can be selected by name, and conforms", async () => {
-    const { exit, out } = await conform(["tiered", "--filter", "trees: plans end"]);
+    const { exit, out } = await conform(["tiered", "--filter", "trees: compaction terminates"]);
     expect(exit).toBe(0);
     expect(out).toContain("tiered, a compaction policy of lsm");
-    expect(out).toMatch(/pass {2}P3 +trees: plans end when writes do/);
+    expect(out).toMatch(/pass {2}P3 +trees: compaction terminates when writes stop/);
   });
 });
 
 describe("invalid usage", () => {
   test.each([
     ["rejects a missing module argument", [], 64, "conform requires <module>"],
-    ["rejects an unknown engine name", ["hashlgo"], 64, "there are hashlog, lsm"],
+    ["rejects an unknown engine name", ["hashlgo"], 64, "use one of hashlog, lsm"],
     ["rejects a nonexistent file", ["./none.ts"], 64, "engine ./none.ts: no such file"],
     [
       "rejects a filter that matches no case",
@@ -327,7 +329,7 @@ describe("invalid usage", () => {
     expect(none.exit).toBe(64);
     expect(none.err).toContain("`description` is missing");
     expect(other.exit).toBe(64);
-    expect(other.err).toContain("neither an EngineModule as `engine`, nor a CompactionPolicy as");
+    expect(other.err).toContain("neither an EngineModule as `engine` nor a CompactionPolicy as");
     expect(many.exit).toBe(64);
     expect(many.err).toContain("`runs` must be an integer from 1 to 20");
   });

@@ -52,7 +52,7 @@ test("--unit sets the unit if the log does not record one", async () => {
   expect((await cli("hlog", ours, "--unit", "ns")).exit).toBe(0);
   const { exit, err } = await cli("hlog", ours, "--unit", "ms");
   expect([exit, err]).toEqual([64, expect.stringContaining("in nanoseconds: remove --unit")]);
-  expect((await cli("hlog", file, "--unit", "s")).err).toContain("it is one of ns, us, ms");
+  expect((await cli("hlog", file, "--unit", "s")).err).toContain("expected one of ns, us, ms");
 });
 
 const ROWS = "       0.250 0.000000000000          3           1.00\n";

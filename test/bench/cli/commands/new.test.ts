@@ -175,15 +175,19 @@ describe("`new` fails without writing anything", () => {
 
   const git = { ".git/HEAD": "" };
   test.each([
-    ["engine", { "README.md": "", "src/engine.ts": "" }, "already has src/engine.ts, README.md"],
+    [
+      "engine",
+      { "README.md": "", "src/engine.ts": "" },
+      "already contains src/engine.ts, README.md",
+    ],
     ["engine", { src: "" }, "as a directory: it is a file"],
     ["engine --type esm", {}, "one of module, commonjs"],
     ["engine --from ringbench", {}, "--from ringbench is neither a file nor a URL"],
     ["gate", {}, "not the root of a git repository"],
-    ["gate", { ...git, "perf-gate/gate.sh": "" }, "already has perf-gate/gate.sh"],
-    ["gate", { ...git, "package.json": "{" }, "package.json is not JSON"],
+    ["gate", { ...git, "perf-gate/gate.sh": "" }, "already contains perf-gate/gate.sh"],
+    ["gate", { ...git, "package.json": "{" }, "package.json is not valid JSON"],
     ["gate", { ...git, "pnpm-lock.yaml": "" }, "use --build to set the command"],
-    ["gate --engine mine.js", git, "--engine mine.js: there is no file"],
+    ["gate --engine mine.js", git, "mine.js does not exist; use a path relative"],
     ["gate --engine ../mine.js", git, "is outside"],
     ["gate --engine a.js,b.js", git, "contains a comma"],
   ])("for %s in a folder with %j", async (words, files, message) => {
@@ -193,12 +197,12 @@ describe("`new` fails without writing anything", () => {
   test("if a target file is a dangling symbolic link", async () => {
     const dir = newDir();
     fs.symlinkSync("absent", path.join(dir, "package.json"));
-    await expectRefusal(dir, ["engine"], "already has package.json");
+    await expectRefusal(dir, ["engine"], "already contains package.json");
   });
 
   test("if the vendored tarball of the --from version already exists", async () => {
     const dir = write(newDir(), { "vendor/ringbench-7.8.9.tgz": "" });
-    await expectRefusal(dir, ["engine", "--from", tarball], "has vendor/ringbench-7.8.9.tgz");
+    await expectRefusal(dir, ["engine", "--from", tarball], "contains vendor/ringbench-7.8.9.tgz");
   });
 
   test("if --from is another package or not a tarball", async () => {

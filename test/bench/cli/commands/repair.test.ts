@@ -1,4 +1,5 @@
-// `ringbench repair`: a damaged folder is saved into a new one that is sound, and stays as it was.
+// Tests that `ringbench repair` recovers a damaged folder into a new, consistent one, and leaves
+// the original unchanged.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -46,7 +47,10 @@ interface Document {
   readonly notes: { file: string; message: string }[];
 }
 
-/** Runs the verb. The old folder stays as it was, and the new one is sound, if there is one. */
+/**
+ * Runs `repair`, and asserts that the original folder is unchanged and that the new folder, if one
+ * was written, passes `verify`.
+ */
 async function repair(dir: string, ...flags: string[]) {
   const out = `${dir}-saved`;
   fs.rmSync(out, { recursive: true, force: true });
@@ -60,8 +64,8 @@ async function repair(dir: string, ...flags: string[]) {
   return { ...ended, out, document };
 }
 
-describe.each(ENGINES)("a folder of %s", (name) => {
-  test("with a damaged table, snapshot or segment is saved but for what was there", async () => {
+describe.each(ENGINES)("repair of a %s folder", (name) => {
+  test("recovers all records except those in the damaged part of a file", async () => {
     const dir = path.join(root, `${name}-damaged`);
     await makeStore(name, dir);
     const ending = { hashlog: ".log", lsm: ".sst", memory: ".snap" }[name]!;
@@ -81,7 +85,7 @@ describe.each(ENGINES)("a folder of %s", (name) => {
     expect(document!.recordsSaved).toBeLessThan(300);
   });
 
-  test("that is sound is copied", async () => {
+  test("copies an intact folder completely", async () => {
     const dir = path.join(root, `${name}-sound`);
     await makeStore(name, dir);
     const { exit, document } = await repair(dir);
@@ -89,7 +93,7 @@ describe.each(ENGINES)("a folder of %s", (name) => {
     expect(document).toMatchObject({ saved: "all", recordsSaved: 300, lost: [], notes: [] });
   });
 
-  test("of which nothing can be read gives no new folder", async () => {
+  test("creates no new folder if nothing is readable", async () => {
     const dir = path.join(root, `${name}-nothing`);
     await makeStore(name, dir);
     for (const file of fs.readdirSync(dir).filter((each) => /^\d/.test(each))) {
@@ -102,7 +106,7 @@ describe.each(ENGINES)("a folder of %s", (name) => {
   });
 });
 
-test("a folder in use, and a new one that cannot be one, are refused", async () => {
+test("repair rejects a locked folder, and an --out that exists or is inside it", async () => {
   const dir = path.join(root, "refused");
   await makeStore("lsm", dir, 10);
   const engine = await openEngine("lsm", { dir, background: "inline" });
@@ -116,10 +120,10 @@ test("a folder in use, and a new one that cannot be one, are refused", async () 
   fs.symlinkSync(dir, link);
   const before = fingerprint(dir);
   for (const [out, message] of [
-    [root, "exists already"],
-    [dir, "exists already"],
-    [path.join(dir, "new"), "is within"],
-    [path.join(link, "deep", "new"), "is within"],
+    [root, "already exists"],
+    [dir, "already exists"],
+    [path.join(dir, "new"), "is inside"],
+    [path.join(link, "deep", "new"), "is inside"],
   ] as const) {
     const { exit, err } = await cli("repair", dir, "--out", out);
     expect(err).toContain(message);
@@ -128,21 +132,21 @@ test("a folder in use, and a new one that cannot be one, are refused", async () 
   expect(fingerprint(dir)).toEqual(before);
 });
 
-test("wrong usage says what is missing", async () => {
-  expect((await cli("repair")).err).toContain("repair needs <dir>");
-  expect((await cli("repair", root)).err).toContain("repair needs --out");
+test("repair reports a missing argument or an invalid folder", async () => {
+  expect((await cli("repair")).err).toContain("repair requires <dir>");
+  expect((await cli("repair", root)).err).toContain("repair requires --out");
   const file = path.join(root, "file");
   fs.writeFileSync(file, "x");
   for (const [dir, message] of [
-    [path.join(root, "none"), "there is no folder"],
-    [file, `${file} is no folder`],
+    [path.join(root, "none"), "does not exist"],
+    [file, `${file} is not a folder`],
   ] as const) {
     const { exit, err } = await cli("repair", dir, "--out", `${root}/new`);
     expect({ exit, err }).toMatchObject({ exit: 70, err: expect.stringContaining(message) });
   }
 });
 
-test("logs without a mark may be of any engine: --engine names it", async () => {
+test("repair requires --engine for log files without an ENGINE marker file", async () => {
   const dir = path.join(root, "unmarked");
   const engine = await openEngine("memory", { dir, background: "inline" });
   await engine.put(key(1), key(2));
@@ -150,7 +154,7 @@ test("logs without a mark may be of any engine: --engine names it", async () => 
   fs.rmSync(path.join(dir, "ENGINE"));
   const asked = await repair(dir);
   expect(asked.exit).toBe(64);
-  expect(asked.err).toContain("--engine: hashlog, memory, lsm");
+  expect(asked.err).toContain("--engine with one of: hashlog, memory, lsm");
   const { exit, document } = await repair(dir, "--engine", "memory");
   expect(exit).toBe(0);
   expect(document).toMatchObject({ recordsSaved: 1, stores: [{ engine: "memory" }] });
@@ -163,21 +167,21 @@ test("logs without a mark may be of any engine: --engine names it", async () => 
 test.each([
   ["lsmm", "unknown engine for repair"],
   ["sqlite", "unknown engine for repair"],
-  ["memory", "holds data of engine lsm, not of memory: leave --engine out"],
-])("--engine %s is refused for a store of lsm", async (name, message) => {
+  ["memory", "holds data of engine lsm, not of memory; omit --engine"],
+])("--engine %s is rejected for an lsm store", async (name, message) => {
   const dir = path.join(root, `engine-${name}`);
   await makeStore("lsm", dir, 10);
   for (const file of ["LOCK", "ENGINE"]) {
     const { exit, err, document } = await repair(dir, "--engine", name);
     expect({ exit, document }).toEqual({ exit: 64, document: undefined });
     expect(err).toContain(message);
-    // Without the mark, the tables tell.
+    // Without the ENGINE marker file, the table files identify the engine.
     fs.rmSync(path.join(dir, file));
   }
   expect((await repair(dir, "--engine", "lsm")).exit).toBe(0);
 });
 
-describe("the folder of a cluster", () => {
+describe("repair of a cluster folder", () => {
   let dir = "";
   beforeAll(async () => {
     dir = path.join(root, "cluster");
@@ -188,7 +192,7 @@ describe("the folder of a cluster", () => {
     expect(exit, err).toBe(0);
   });
 
-  test("is saved with its ring, and a node whose store lost a record asks the others", async () => {
+  test("keeps the ring, and makes a node that lost a record rebuild from its peers", async () => {
     const data = path.join(dir, "n1", "keyspaces", "ycsb", "data");
     const log = fs.readdirSync(data).find((name) => name.endsWith(".log"))!;
     flip(path.join(data, log), 5000);
@@ -206,16 +210,16 @@ describe("the folder of a cluster", () => {
     const epochsOf = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
     expect(fs.existsSync(epochsOf("n1"))).toBe(false);
     expect(fs.existsSync(epochsOf("n2"))).toBe(true);
-    // The store alone would come back to files that know nothing of the loss.
+    // If only the store were repaired, the node's other files would not record the loss.
     const alone = await cli("repair", data, "--out", path.join(root, "alone"));
-    expect(alone.out).toContain("repair the folder of the node instead");
+    expect(alone.out).toContain("repair the node's folder instead");
     const store = ["--engine", "lsm", "--nodes", "3", "--n", "3", "--dir", out];
     const counts = ["-p", "recordcount=50", "-p", "operationcount=50"];
     const run = await cli("ycsb", "run", ...store, "--preset", "workloada", ...counts);
     expect(run.exit, run.err).toBe(0);
   });
 
-  test("has a damaged mark and ring told", async () => {
+  test("reports a damaged ENGINE file and a damaged RING file", async () => {
     const copy = path.join(root, "marks");
     fs.cpSync(dir, copy, { recursive: true });
     for (const name of ["ENGINE", "RING"]) flip(path.join(copy, name), 3);
@@ -227,7 +231,7 @@ describe("the folder of a cluster", () => {
     expect(fs.existsSync(path.join(out, "RING"))).toBe(true);
   });
 
-  test("has settings that lead to the new folder", async () => {
+  test("rewrites the paths in node.yaml to point to the new folder", async () => {
     const old = path.join(root, "settings");
     await makeStore("lsm", path.join(old, "n1", "data", "hints", "data"), 1);
     const own = path.join(old, "n1", "data");
@@ -239,7 +243,7 @@ describe("the folder of a cluster", () => {
   });
 });
 
-test("a cluster of processes starts again without its damaged files", async () => {
+test("a cluster of processes restarts after repair regenerates its damaged metadata", async () => {
   const dir = path.join(root, "processes");
   const { address } = await up(dir, "--nodes", "2");
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
@@ -265,7 +269,7 @@ test("a cluster of processes starts again without its damaged files", async () =
   expect(await cli("get", "k", "--cluster", again.address)).toMatchObject({ out: "kept\n" });
   await down(repaired);
 
-  // Without any copy of the ring, and with settings that do not tell the nodes, it is a loss.
+  // With every copy of the ring damaged and the node list unrecoverable, repair reports a loss.
   const others = [path.join(dir, "n2", "node.yaml"), path.join(dir, "n2", ring)];
   for (const file of others) fs.truncateSync(file);
   const part = await cli("repair", dir, "--out", `${dir}-part`, "--json");
@@ -274,12 +278,12 @@ test("a cluster of processes starts again without its damaged files", async () =
   expect(files.sort()).toEqual([...damaged, ...others].sort());
 });
 
-test("Ctrl-C leaves nothing behind", async () => {
+test("Ctrl-C during repair leaves no files behind", async () => {
   const dir = path.join(root, "interrupted");
   await makeStore("memory", dir, 20_000);
   const before = fs.readdirSync(root);
   const running = cli("repair", dir, "--out", path.join(root, "a/b/c"));
-  // The command lets other work run many times; the folders show that it has begun.
+  // The command often yields to the event loop. The new folders show that it has started.
   while (!fs.existsSync(path.join(root, "a", "b"))) await yieldToEventLoop();
   process.emit("SIGINT");
   const { exit, err, out } = await running;
@@ -288,9 +292,9 @@ test("Ctrl-C leaves nothing behind", async () => {
   expect(fs.readdirSync(root)).toEqual(before);
 });
 
-test("the schema describes the document", async () => {
+test("--schema describes the JSON document", async () => {
   const { out } = await cli("repair", "--schema");
   const { title, properties } = JSON.parse(out) as { title: string; properties: object };
-  expect(title).toBe("What ringbench repair saved");
+  expect(title).toBe("The data recovered by ringbench repair");
   expect(Object.keys(properties)).toEqual(expect.arrayContaining(["lost", "older", "suspect"]));
 });

@@ -8,11 +8,11 @@ import { cli, cliAs } from "../run-cli.ts";
 
 const SHORT = ["--minutes", "0.1"];
 const REGISTER = ["sim", "--scenario", "register"];
-/** A bug that this seed shows, and shows with few operations. */
+/** Arguments for a planted bug that this seed exposes within a few operations. */
 const PLANTED = [...REGISTER, "--seed", "2", "--plant", "small-quorum", ...SHORT];
 
 describe("sim", () => {
-  test("a seed gives one document again and again, another seed another digest", async () => {
+  test("the same seed gives the same document, and another seed another digest", async () => {
     const run = async (seed: string) => {
       const { exit, out } = await cli(...REGISTER, "--seed", seed, ...SHORT, "--json");
       expect(exit).toBe(0);
@@ -31,7 +31,7 @@ describe("sim", () => {
     expect(first.checked.linearizability).toBe(first.operations);
   });
 
-  test("the cluster is run unless another scenario is asked for", async () => {
+  test("runs the default cluster scenario unless --scenario selects another", async () => {
     const { exit, out } = await cli("sim", "--seed", "7", ...SHORT, "--json");
     expect(exit).toBe(0);
     const { scenario, operations, virtualHours, figures } = JSON.parse(out);
@@ -41,10 +41,10 @@ describe("sim", () => {
     expect(figures.marks).toHaveProperty("a read was hedged");
   });
 
-  test("a planted bug is caught; the printed commands repeat it, one with less", async () => {
+  test("catches a planted bug, and prints commands for a full and a shrunk replay", async () => {
     const { exit, out, err } = await cli(...PLANTED, "--shrink", "10", "--json");
     expect(exit).toBe(1);
-    expect(err).toContain("seed 2: linearizability is violated");
+    expect(err).toContain("seed 2: linearizability found a violation");
     expect(err).toMatch(/seed 2: linearizability with \d+ faults and \d+ operations .*run 10 of/);
     const { figures, planted } = JSON.parse(out);
     expect(planted).toBe("small-quorum");
@@ -58,7 +58,7 @@ describe("sim", () => {
     expect(shrunk.schedule).toHaveLength(shrunk.faults);
     const words = (command: string): string[] => command.split(" ").slice(1);
     expect(replay).toMatch(/^ringbench sim --scenario register /);
-    // Commands are printed as the user calls the program.
+    // Printed commands start with the program name that the user typed.
     const npm = "npm run -s ringbench --";
     const again = await cliAs(npm, ...words(replay), "--shrink", "0", "--json");
     expect(again.exit).toBe(1);
@@ -74,32 +74,32 @@ describe("sim", () => {
     expect(JSON.parse(less.out).operations).toBeLessThan(JSON.parse(out).operations);
   });
 
-  test("for a person: what ran, what was checked, and the smallest schedule", async () => {
+  test("the text output shows what ran, what was checked, and the smallest schedule", async () => {
     const { exit, out } = await cli(...PLANTED, "--shrink", "1");
     expect(exit).toBe(1);
     expect(out).toMatch(/^register: 1 seed, /);
     expect(out).toContain("diskLosses 0 of 0");
     expect(out).toContain("VIOLATED    linearizability, seed 2: ");
     expect(out).toMatch(
-      /smallest {4}\d+ of \d+ faults and \d+ of \d+ planned operations are enough:/,
+      /shrunk {6}\d+ of \d+ faults and \d+ of \d+ planned operations reproduce it:/,
     );
     expect(out).toContain("--only-operations");
-    // Lines are named of what is there: of the files of --histories, or shown below.
-    expect(out).toContain("lines are those of the file that --histories DIR writes");
-    expect(out).toContain("(stopped after as many runs as --shrink has: less may be enough)");
-    expect(out).toMatch(/^in it {7}no order of the operations of key/m);
+    // Line numbers refer either to the file of --histories or to the lines printed below.
+    expect(out).toContain("line numbers refer to the file that --histories DIR writes");
+    expect(out).toContain("(stopped at the --shrink limit: a smaller subset may also fail)");
+    expect(out).toMatch(/^violation {3}no valid order of the operations of key/m);
     expect(out).toMatch(/^ {14}line \d+: \d+ ms, process \d+ invoke put k\d /m);
   });
 
-  test("a replay that leaves nothing to ask has nothing to judge", async () => {
+  test("a replay without operations exits with 2, because there is nothing to check", async () => {
     const nothing = ["--only-faults", "none", "--only-operations", "none"];
     const { exit, out, err } = await cli(...REGISTER, ...SHORT, ...nothing);
     expect(exit).toBe(2);
-    expect(err).toContain("nothing to judge");
+    expect(err).toContain("nothing to check");
     expect(out).not.toContain("all guarantees held");
   });
 
-  test("fresh seeds: so many from any on", async () => {
+  test("--seeds and --first-seed select a range of consecutive seeds", async () => {
     const flags = ["--seeds", "2", "--first-seed", "8", "--minutes", "0.02", "--json"];
     const both = JSON.parse((await cli(...REGISTER, ...flags)).out);
     expect(both.seeds).toBe(2);
@@ -110,7 +110,7 @@ describe("sim", () => {
     expect(both.digest).not.toBe(nine.digest);
   });
 
-  test("what no session was promised is counted, and what the plan did is shown", async () => {
+  test("counts violations of unclaimed session guarantees, and shows the faults used", async () => {
     const flags = ["sim", "--scenario", "lost-actor-state", "--seeds", "2", ...SHORT];
     const { envelope, used, figures } = JSON.parse((await cli(...flags, "--json")).out);
     expect(envelope).toMatchObject({ durability: "group", diskLossesBetweenRepairs: 1 });
@@ -122,12 +122,12 @@ describe("sim", () => {
     const { out } = await cli(...flags);
     expect(out).toContain("diskLossesBetweenRepairs 1 of 1");
     expect(out).toMatch(
-      /sessions {4}not claimed under these settings: broken monotonic-reads \d+ of \d+ \(/,
+      /sessions {4}not guaranteed with these settings; violations: monotonic-reads \d+ of \d+ \(/,
     );
     expect(out).toContain("lost        0 updates");
   });
 
-  test("what a scenario is about is among the figures, and a line each for a person", async () => {
+  test("reports scenario-specific metrics in the JSON and in the text output", async () => {
     const { exit, out } = await cli("sim", "--scenario", "sibling-explosion", "--json");
     expect(exit).toBe(0);
     const { figures } = JSON.parse(out);
@@ -139,20 +139,20 @@ describe("sim", () => {
     expect(cap).toMatch(/^ap {10}reads \d+, .*, staleReadFraction 0\.\d{4}$/m);
   });
 
-  test("the example of a planted bug shows it, in whatever seed", async () => {
+  test("the documented planted-bug example is the same everywhere, and finds the bug", async () => {
     const pages = ["README.md", "docs/simulation.md", "bench/cli/commands/sim/command.ts"];
     const lines = pages.map((page) => {
       const text = fs.readFileSync(new URL(`../../../../${page}`, import.meta.url), "utf8");
       return /sim (--seeds? .*--plant ack-before-durable)/.exec(text)![1]!;
     });
     expect(new Set(lines).size).toBe(1);
-    // Each seed takes seconds.
+    // Each seed takes seconds, so the example runs only nightly.
     if (process.env.RINGBENCH_NIGHTLY !== "1") return;
     const { exit } = await cli("sim", ...lines[0]!.split(" "), "--shrink", "0");
     expect(exit).toBe(1);
   });
 
-  test("histories are written for check-history, which agrees", async () => {
+  test("--histories writes files for which check-history gives the same verdict", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-sim-"));
     try {
       const flags = ["--model", "register", "--format", "jsonl"];
@@ -161,7 +161,7 @@ describe("sim", () => {
       expect((await cli("check-history", good, ...flags)).exit).toBe(0);
       const over = await cli(...REGISTER, "--seed", "7", ...SHORT, "--histories", dir);
       expect(over.exit).toBe(64);
-      expect(over.err).toContain("history-7.jsonl is there already");
+      expect(over.err).toContain("history-7.jsonl already exists");
       await cli(...[...PLANTED, "--shrink", "0", "--histories", path.join(dir, "bad")]);
       const bad = path.join(dir, "bad", "history-2.jsonl");
       expect((await cli("check-history", bad, ...flags)).exit).toBe(1);
@@ -171,25 +171,25 @@ describe("sim", () => {
   });
 
   test.each([
-    [["--seed", "1", "--seeds", "2"], "give one of them"],
-    [["--scenario", "registr"], 'the nearest is "register"'],
-    [["--scenario", "reg"], 'the nearest is "register"'],
-    [["--scenario", "lost-a"], 'the nearest is "lost-actor-state"'],
+    [["--seed", "1", "--seeds", "2"], "--seed cannot be used with --seeds: choose one"],
+    [["--scenario", "registr"], 'did you mean "register"?'],
+    [["--scenario", "reg"], 'did you mean "register"?'],
+    [["--scenario", "lost-a"], 'did you mean "lost-actor-state"?'],
     [["--plant", "no-write-back"], "--plant"],
     [["--seeds", "0"], "must be at least 1"],
     [["--minutes", "0"], "--minutes"],
-    [["--seeds", "3", "--only-faults", "1"], "need one --seed"],
+    [["--seeds", "3", "--only-faults", "1"], "require a single --seed"],
     [["--scenario", "register", "--only-faults", "9999"], "numbered from 0"],
     [["--scenario", "register", "--only-operations", "0-99999"], "numbered from 0"],
-    [["--scenario", "register", "--only-faults", "1-"], "write a list such as 0,3-7"],
-    [["--scenario", "register", "--only-faults", "3-1"], "runs backwards; write 1-3"],
-    [["--first-seed", "3"], "needs --seeds"],
-    [["--minutes", "100"], "at most 30 for one seed"],
+    [["--scenario", "register", "--only-faults", "1-"], "use a list such as 0,3-7"],
+    [["--scenario", "register", "--only-faults", "3-1"], "is reversed; use 1-3"],
+    [["--first-seed", "3"], "requires --seeds"],
+    [["--minutes", "100"], "must be at most 30, got 100"],
     [
       ["--scenario", "register", "--plant", "no-epochs"],
       "add --scenario default or lost-actor-state",
     ],
-  ])("wrong usage: %j", async (flags, text) => {
+  ])("rejects %j with exit code 64", async (flags, text) => {
     const { exit, err } = await cli("sim", ...flags);
     expect(exit).toBe(64);
     expect(err).toContain(text);
@@ -203,8 +203,8 @@ describe("sim", () => {
   });
 });
 
-describe("lists of indexes", () => {
-  test("what was written is read back", () => {
+describe("index lists, ledgers and reports of sim", () => {
+  test("parseIndexes reads back what formatIndexes writes", () => {
     fc.assert(
       fc.property(fc.uniqueArray(fc.nat(200)), (indexes) => {
         const ascending = [...indexes].sort((a, b) => a - b);
@@ -215,7 +215,7 @@ describe("lists of indexes", () => {
     expect(formatIndexes([])).toBe("none");
   });
 
-  test("a ledger takes seeds that it does not have, and adds up", async () => {
+  test("--ledger runs the seeds that are not recorded yet, and prints the totals", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ledger-"));
     const file = path.join(dir, "ledger.jsonl");
     const run = () => cli(...REGISTER, ...SHORT, "--seeds", "2", "--ledger", file, "--json");
@@ -229,11 +229,11 @@ describe("lists of indexes", () => {
     fs.appendFileSync(file, "{}\n");
     const refused = await run();
     expect(refused).toMatchObject({ exit: 64 });
-    expect(refused.err).toContain("ledger.jsonl:3 is no line of a ledger");
+    expect(refused.err).toContain("ledger.jsonl:3 is not a valid ledger entry");
     fs.rmSync(dir, { recursive: true });
   });
 
-  test("a report shows over time what befell nodes, and what they did", async () => {
+  test("a report has a timeline of the faults and the nodes' activity", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-sim-"));
     const out = path.join(dir, "report");
     const ran = await cli("sim", "--scenario", "scale-out", ...SHORT, "--out", out, "--json");

@@ -10,7 +10,7 @@ import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-test("start: A to F in that order, however they ran, then every R and W", async () => {
+test("start reports workloads A to F in alphabetical order, then every R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
   repeatFirstStarts();
   try {
@@ -47,15 +47,17 @@ test("start: A to F in that order, however they ran, then every R and W", async 
         ),
       ),
     );
-    // What wrote has its part of the syncs and compactions at the end of a start.
+    // Only workloads that wrote are charged for the syncs and compactions at the end of a trial.
     for (const { engine, perOperation, settled } of rows) {
       if (engine === "null") continue;
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    const tables = [...ran.out.matchAll(/^workload(.): memory did /gm)].map(([, letter]) => letter);
+    const tables = [...ran.out.matchAll(/^workload(.): memory reached /gm)].map(
+      ([, letter]) => letter,
+    );
     expect(tables).toEqual(letters);
-    // The engine null measures the harness, and is no choice.
+    // The null engine only measures the harness overhead, so it is never recommended.
     expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
     expect(page).toContain("Only memory was measured.");
@@ -71,7 +73,7 @@ test("start: A to F in that order, however they ran, then every R and W", async 
   }
 });
 
-test("start: several values have a comparison each, told apart in rows and answers", async () => {
+test("start runs one comparison per listed value, and labels its rows and answers", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
   try {
     const words = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
@@ -105,7 +107,7 @@ test("start: several values have a comparison each, told apart in rows and answe
   }
 });
 
-test("start keeps no stores, and says what does", async () => {
+test("start rejects --keep, and suggests the command that supports it", async () => {
   const ran = await cli("start", "--keep", "stores");
   expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(/inserts.*engines --suite/) });
 });

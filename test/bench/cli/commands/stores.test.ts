@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sendRedisCommand } from "../../../../bench/stores/served/local-redis.ts";
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { answers, watchListener } from "../../../support/free-port.ts";
+import { answers, freePort, watchListener } from "../../../support/free-port.ts";
 import { cli } from "../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -23,7 +23,7 @@ afterEach(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-/** The servers of a process of its own, as a user has them, until Ctrl-C. */
+/** Runs `stores up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
 async function up(...words: string[]) {
   const all = [MAIN, "stores", "up", "--dir", path.join(dir, "data"), ...words, "--json"];
   const child = spawn(process.execPath, all, { stdio: ["ignore", "pipe", "pipe"] });
@@ -45,66 +45,69 @@ async function up(...words: string[]) {
   return { ...told, interrupt, pid: child.pid!, said: () => err };
 }
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  test("up serves until Ctrl-C and leaves nothing; load says how its records go", async () => {
-    const { address, servers, interrupt } = await up("redis", "--replicas", "1");
-    expect(servers).toEqual(["redis-1", "redis-2"]);
-    const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
-    const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
-    expect(loaded).toMatchObject({ exit: 0 });
-    const [, clear] = /`ringbench (stores clear .*)` removes them\n$/.exec(loaded.err)!;
-    const there = { exit: 0, out: `${address}: removed ringbench:ycsb\n`, err: "" };
-    expect(await cli(...clear!.split(" "))).toEqual(there);
-    const none = { exit: 0, out: `${address}: there is no ringbench:ycsb\n` };
-    expect(await cli(...clear!.split(" "))).toMatchObject(none);
-    const { gone } = await watchListener(Number(new URL(address).port));
-    expect(await interrupt()).toEqual({ exit: 0, err: "ringbench: stopping the servers\n" });
-    await gone;
-    expect(fs.readdirSync(dir)).toEqual([]);
-  });
-
-  test("three nodes are a cluster, whose address ycsb takes", async () => {
-    const { address, servers } = await up("redis", "--nodes", "3", "--replicas", "1");
-    expect(address).toMatch(/^redis-cluster:\/\/127\.0\.0\.1:\d+$/);
-    expect(servers).toHaveLength(6);
-    const workload = ["--store", address, "--preset", "workloada", "-p", "recordcount=10"];
-    expect(await cli("ycsb", "load", ...workload)).toMatchObject({ exit: 0 });
-    const ran = await cli("ycsb", "run", ...workload, "-p", "operationcount=50");
-    expect(ran).toMatchObject({ exit: 0 });
-    const scans = ["--store", address, "--preset", "workloade", "-p", "recordcount=10"];
-    const refused = { exit: 64, err: expect.stringContaining("STORE_UNSUPPORTED") };
-    expect(await cli("ycsb", "load", ...scans)).toMatchObject(refused);
-    const cleared = await cli("stores", "clear", "--store", address);
-    expect(cleared.out).toBe(`${address}: removed ringbench:ycsb\n`);
-  });
-
-  test("--keep leaves the data, with which the servers start again", async () => {
-    const first = await up("redis", "--keep");
-    const load = ["ycsb", "load", "--preset", "workloada", "-p", "recordcount=10"];
-    expect(await cli(...load, "--store", first.address)).toMatchObject({ exit: 0 });
-    await first.interrupt();
-    const second = await up("redis");
-    const cleared = await cli("stores", "clear", "--store", second.address);
-    expect(cleared.out).toContain("removed ringbench:ycsb");
-  });
-
-  test("clear leaves what somebody else wrote", async () => {
-    const { address } = await up("redis");
-    const use = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
-    const store = await redisKind.connect(new URL(address), use);
-    ending.unshift(() => store.close());
-    const key = new Uint8Array([1]);
-    await store.clients[0]!.put(key, key);
-    expect(await cli("stores", "clear", "--store", address, "--space", "mine")).toMatchObject({
-      exit: 70,
-      err: expect.stringContaining("STORE_FOREIGN"),
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "stores up and stores clear (needs redis-server)",
+  () => {
+    test("up serves until Ctrl-C and cleans up; load prints the clear command", async () => {
+      const { address, servers, interrupt } = await up("redis", "--replicas", "1");
+      expect(servers).toEqual(["redis-1", "redis-2"]);
+      const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
+      const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
+      expect(loaded).toMatchObject({ exit: 0 });
+      const [, clear] = /`ringbench (stores clear .*)` removes them\n$/.exec(loaded.err)!;
+      const there = { exit: 0, out: `${address}: removed ringbench:ycsb\n`, err: "" };
+      expect(await cli(...clear!.split(" "))).toEqual(there);
+      const none = { exit: 0, out: `${address}: ringbench:ycsb does not exist\n` };
+      expect(await cli(...clear!.split(" "))).toMatchObject(none);
+      const { gone } = await watchListener(Number(new URL(address).port));
+      expect(await interrupt()).toEqual({ exit: 0, err: "ringbench: stopping the servers\n" });
+      await gone;
+      expect(fs.readdirSync(dir)).toEqual([]);
     });
-    expect((await store.clients[0]!.get(key)).values).toHaveLength(1);
-  });
-});
+
+    test("three nodes form a Redis cluster, whose address ycsb accepts", async () => {
+      const { address, servers } = await up("redis", "--nodes", "3", "--replicas", "1");
+      expect(address).toMatch(/^redis-cluster:\/\/127\.0\.0\.1:\d+$/);
+      expect(servers).toHaveLength(6);
+      const workload = ["--store", address, "--preset", "workloada", "-p", "recordcount=10"];
+      expect(await cli("ycsb", "load", ...workload)).toMatchObject({ exit: 0 });
+      const ran = await cli("ycsb", "run", ...workload, "-p", "operationcount=50");
+      expect(ran).toMatchObject({ exit: 0 });
+      const scans = ["--store", address, "--preset", "workloade", "-p", "recordcount=10"];
+      const refused = { exit: 64, err: expect.stringContaining("STORE_UNSUPPORTED") };
+      expect(await cli("ycsb", "load", ...scans)).toMatchObject(refused);
+      const cleared = await cli("stores", "clear", "--store", address);
+      expect(cleared.out).toBe(`${address}: removed ringbench:ycsb\n`);
+    });
+
+    test("--keep preserves the data for the next start of the servers", async () => {
+      const first = await up("redis", "--keep");
+      const load = ["ycsb", "load", "--preset", "workloada", "-p", "recordcount=10"];
+      expect(await cli(...load, "--store", first.address)).toMatchObject({ exit: 0 });
+      await first.interrupt();
+      const second = await up("redis");
+      const cleared = await cli("stores", "clear", "--store", second.address);
+      expect(cleared.out).toContain("removed ringbench:ycsb");
+    });
+
+    test("clear refuses to remove data that another program wrote", async () => {
+      const { address } = await up("redis");
+      const use = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
+      const store = await redisKind.connect(new URL(address), use);
+      ending.unshift(() => store.close());
+      const key = new Uint8Array([1]);
+      await store.clients[0]!.put(key, key);
+      expect(await cli("stores", "clear", "--store", address, "--space", "mine")).toMatchObject({
+        exit: 70,
+        err: expect.stringContaining("STORE_FOREIGN"),
+      });
+      expect((await store.clients[0]!.get(key)).values).toHaveLength(1);
+    });
+  },
+);
 
 describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
-  "needs redis-server, which commands hurt",
+  "fault commands of stores (needs redis-server)",
   () => {
     const data = () => path.join(dir, "data");
     const order = (act: string, name: string) => cli("stores", act, name, "--dir", data());
@@ -115,7 +118,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       return redisKind.connect(new URL(address), use);
     };
 
-    test("a server is killed and comes back, and the terminal of up says so", async () => {
+    test("kill and restart stop and start a server, and `stores up` reports both", async () => {
       const { address, interrupt } = await up("redis", "--replicas", "1");
       const copies = async () => {
         const store = await connect(address);
@@ -123,48 +126,49 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         return store.copies;
       };
       expect(await copies()).toBe(2);
-      expect(await order("kill", "redis-2")).toEqual(done("redis-2 is killed"));
+      expect(await order("kill", "redis-2")).toEqual(done("redis-2 was killed"));
       await vi.waitFor(async () => expect(await copies()).toBe(1), { timeout: 600_000 });
       const restart = `stores restart redis-2 --dir ${data()}`;
       for (const act of ["kill", "pause", "resume"]) {
         expect(await order(act, "redis-2")).toMatchObject(refused(64, restart));
       }
-      expect(await order("restart", "redis-2")).toEqual(done("redis-2 runs again"));
+      expect(await order("restart", "redis-2")).toEqual(done("redis-2 is running again"));
       await vi.waitFor(async () => expect(await copies()).toBe(2), { timeout: 600_000 });
-      const lines = ["redis-2 is killed", "redis-2 runs again", "stopping the servers"];
+      const lines = ["redis-2 was killed", "redis-2 is running again", "stopping the servers"];
       const err = lines.map((line) => `ringbench: ${line}\n`).join("");
       expect(await interrupt()).toEqual({ exit: 0, err });
       expect(fs.readdirSync(dir)).toEqual([]);
     });
 
-    test("a paused server answers when it goes on, and a promoted one takes writes", async () => {
+    test("a paused server replies once resumed; a promoted replica accepts writes", async () => {
       const { address } = await up("redis", "--replicas", "1");
       const store = await connect(address);
       ending.unshift(() => store.close());
       expect(await order("pause", "redis-1")).toEqual(done("redis-1 is paused"));
-      expect(await order("pause", "redis-1")).toMatchObject(refused(64, "is paused already"));
+      expect(await order("pause", "redis-1")).toMatchObject(refused(64, "is already paused"));
       const events: string[] = [];
       const key = new Uint8Array([1]);
       const write = store.clients[0]!.put(key, key).then(() => events.push("answer"));
-      // One that is not paused answers long before.
+      // A server that is not paused would reply long before these probes finish.
       for (let i = 0; i < 50; i++) await answers(Number(new URL(address).port));
-      events.push("goes on");
-      expect(await order("resume", "redis-1")).toEqual(done("redis-1 goes on"));
+      events.push("resumed");
+      expect(await order("resume", "redis-1")).toEqual(done("redis-1 has resumed"));
       await write;
-      expect(events).toEqual(["goes on", "answer"]);
+      expect(events).toEqual(["resumed", "answer"]);
       expect(await order("resume", "redis-1")).toMatchObject(refused(64, "is not paused"));
       const promoted = await order("promote", "redis-2");
-      const [, now] = /^redis-2 takes the writes: --store (redis:.*)\n$/.exec(promoted.out)!;
+      const [, now] = /^redis-2 now accepts writes: --store (redis:.*)\n$/.exec(promoted.out)!;
       const other = await connect(now!);
       expect(now).not.toBe(address);
       await other.clients[0]!.put(key, key);
       await other.close();
     });
 
-    test("what cannot be done has a cause and a cure", async () => {
+    test("a command that cannot be carried out reports the cause and the fix", async () => {
       const nobody = refused(
         70,
-        `no servers of yours run in ${data()}: \`ringbench stores up\` starts some`,
+        `no servers owned by this user are running in ${data()}; ` +
+          "start them with `ringbench stores up`",
       );
       expect(await order("kill", "redis-1")).toMatchObject(nobody);
       const { pid } = await up("redis", "--keep");
@@ -180,31 +184,41 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(await order("kill", "redis-1")).toMatchObject({ exit: 0 });
     });
 
-    test("who ends by itself is told, with the command that starts it again", async () => {
+    test("a server that exits on its own is reported, with its restart command", async () => {
       const { address, said } = await up("redis");
       await sendRedisCommand(Number(new URL(address).port), "SHUTDOWN NOSAVE");
-      const told = /redis-1 has ended; `.* stores restart redis-1 --dir .*` starts it again\n/;
+      const told = /redis-1 has exited; restart it with `.* stores restart redis-1 --dir .*`\n/;
       await vi.waitFor(() => expect(said()).toMatch(told), { timeout: 600_000 });
-      expect(await order("restart", "redis-1")).toEqual(done("redis-1 runs again"));
+      expect(await order("restart", "redis-1")).toEqual(done("redis-1 is running again"));
     });
 
-    test("servers in a folder with a long path serve without commands", async () => {
+    test("servers start with a warning if the control socket's path is too long", async () => {
       const child = path.join("x".repeat(60), "y".repeat(60));
       const { said } = await up("redis", "--dir", path.join(dir, child));
-      expect(said()).toMatch(/cannot reach these servers \(.*\): take a --dir with a shorter path/);
+      expect(said()).toMatch(/cannot reach these servers \(.*\): use a --dir with a shorter path/);
     });
   },
 );
 
-test("what cannot be is one line", async () => {
+test("stores rejects invalid arguments with exit code 64", async () => {
   const many = await cli("stores", "up", "redis", "--nodes", "11", "--dir", dir);
   expect(many).toMatchObject({ exit: 64, err: expect.stringContaining('--nodes "11" must be') });
   const two = await cli("stores", "up", "redis", "--nodes", "2", "--dir", dir);
-  expect(two).toMatchObject({ exit: 64, err: expect.stringContaining("2 nodes of redis") });
+  expect(two).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("2 redis nodes cannot form a majority"),
+  });
   const copies = await cli("stores", "up", "etcd", "--replicas", "1", "--dir", dir);
-  expect(copies).toMatchObject({ exit: 64, err: expect.stringContaining("no --replicas") });
+  expect(copies).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("does not support --replicas"),
+  });
   const unknown = await cli("stores", "up", "oracle", "--dir", dir);
   expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining("unknown store") });
-  const wild = await cli("stores", "clear", "--store", "redis://127.0.0.1:1", "--space", "*");
-  expect(wild).toMatchObject({ exit: 64, err: expect.stringContaining("--space is a name") });
+  const address = `redis://127.0.0.1:${await freePort()}`;
+  const wild = await cli("stores", "clear", "--store", address, "--space", "*");
+  expect(wild).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("--space must contain only letters"),
+  });
 });

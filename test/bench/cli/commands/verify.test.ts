@@ -1,4 +1,5 @@
-// `ringbench verify`: damage in every kind of file is found, and the folder stays as it was.
+// Tests that `ringbench verify` finds damage in every kind of file, and leaves the folder
+// unchanged.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -12,7 +13,7 @@ import { cli } from "../run-cli.ts";
 const MAIN = path.resolve("bench/cli/main.ts");
 const REGISTRY = path.resolve("engines/registry.ts");
 
-/** Engines whose folder can be checked: those that have `verify`. */
+/** The engines that support `verify`. */
 const CHECKABLE: string[] = [];
 for (const name of engineNames()) {
   const { supports } = await loadEngine(name);
@@ -29,7 +30,7 @@ afterAll(() => {
 
 const key = (i: number) => new TextEncoder().encode(`key ${i}`);
 
-/** A store with puts, overwrites, deletes and a merge behind it, closed. */
+/** Creates and closes a store that has had puts, overwrites, deletes and a compaction. */
 async function makeStore(name: string, dir: string): Promise<void> {
   for (let round = 0; round < 3; round++) {
     const engine = await openEngine(name, { dir, background: "inline" });
@@ -50,7 +51,7 @@ interface Document {
   readonly notes: { file: string; message: string }[];
 }
 
-/** Runs the verb, and makes sure that the folder is as it was. */
+/** Runs `verify`, and asserts that the folder is unchanged. */
 async function verify(dir: string) {
   const before = fingerprint(dir);
   const { exit, out, err } = await cli("verify", dir, "--json");
@@ -65,14 +66,14 @@ function copyOf(dir: string, name: string): string {
   return copy;
 }
 
-describe.each(CHECKABLE)("a folder of %s", (name) => {
+describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   let dir = "";
   beforeAll(async () => {
     dir = path.join(root, name);
     await makeStore(name, dir);
   });
 
-  test("that is whole is clean, and all of it was read", async () => {
+  test("reads all of an intact folder, and reports it as clean", async () => {
     const { exit, document } = await verify(dir);
     expect(document).toMatchObject({ engine: name, clean: true, problems: [], liveRecords: 240 });
     expect(document!.notes).toEqual([]);
@@ -81,7 +82,7 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     expect(document!.bytesChecked).toBeGreaterThan(240 * 400);
   });
 
-  test("with a bit flipped in any of its files is damaged, and the file is named", async () => {
+  test("detects a flipped bit in each kind of file, and names the file", async () => {
     const files = fs.readdirSync(dir).filter((file) => file !== "LOCK");
     const kinds = new Map(files.map((file) => [path.extname(file) || file, file]));
     expect([...kinds.keys()]).toEqual(expect.arrayContaining(["ENGINE", "MANIFEST"]));
@@ -89,7 +90,8 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
       const copy = copyOf(dir, "flipped");
       const target = path.join(copy, file);
       const bytes = fs.readFileSync(target);
-      // Of the mark the first word: another engine, or format, would be a folder of theirs.
+      // In the ENGINE file, corrupt the first word. A changed engine name or format number would
+      // look like a valid folder of another engine.
       const at = file === "ENGINE" ? 3 : Math.floor(bytes.length * 0.6);
       bytes[at]! ^= 4;
       fs.writeFileSync(target, bytes);
@@ -103,8 +105,8 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     }
   });
 
-  test("with a damaged or missing manifest has all other damage named too", async () => {
-    const copy = copyOf(dir, "listless");
+  test("still reports other damage if the manifest is damaged or missing", async () => {
+    const copy = copyOf(dir, "bad-manifest");
     const manifest = path.join(copy, "MANIFEST");
     const names = fs.readdirSync(copy).filter((file) => /^\d+\.(log|sst|snap)$/.test(file));
     const sizeOf = (file: string): number => fs.statSync(file).size;
@@ -122,7 +124,7 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     }
   });
 
-  test("without its mark is damaged, and repair saves it", async () => {
+  test("reports a missing ENGINE file as damage, and suggests repair", async () => {
     const copy = copyOf(dir, "unmarked");
     const file = path.join(copy, "ENGINE");
     fs.rmSync(file);
@@ -131,7 +133,7 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     expect(document!.problems).toMatchObject([{ file, cure: expect.stringContaining("repair") }]);
   });
 
-  test("that a crash left has a torn tail and an orphan: notes, no damage", async () => {
+  test("reports a torn tail and an orphaned file after a crash as notes, not damage", async () => {
     const crashed = path.join(root, `${name}-crashed`);
     const engine = await openEngine(name, { dir: crashed, background: "inline" });
     await engine.put(key(1), new Uint8Array(50).fill(1));
@@ -139,7 +141,7 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     const copy = copyOf(crashed, "copy");
     await engine.close();
     const { document: killed } = await verify(copy);
-    expect(killed!.notes, "room for more records is no note").toEqual([]);
+    expect(killed!.notes, "preallocated log space must not cause a note").toEqual([]);
     const content = fs.readFileSync(path.join(copy, log));
     const end = 4 * Math.ceil((content.findLastIndex((byte) => byte !== 0) + 1) / 4);
     fs.truncateSync(path.join(copy, log), end);
@@ -150,11 +152,15 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     expect(exit).toBe(0);
     const notes = document!.notes.map(({ file, message }) => `${path.basename(file)}: ${message}`);
     expect(notes).toHaveLength(2);
-    expect(notes.sort()[0]).toMatch(/^\d+\.log: the last 13 bytes, from offset \d+, are no whole/);
-    expect(notes[1]).toMatch(/^MANIFEST\.tmp: nothing refers to it: the next open removes it/);
+    expect(notes.sort()[0]).toMatch(
+      /^\d+\.log: the last 13 bytes, from offset \d+, are an incomplete record/,
+    );
+    expect(notes[1]).toMatch(
+      /^MANIFEST\.tmp: the file is not referenced: the next open will remove it/,
+    );
   });
 
-  test("of a newer format is refused, and says so", async () => {
+  test("rejects a newer format, and names it", async () => {
     const copy = copyOf(dir, "newer");
     fs.writeFileSync(path.join(copy, "ENGINE"), `ringbench-engine ${name} 99\n`);
     const { exit, err, document } = await verify(copy);
@@ -163,14 +169,14 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
     expect(err).toContain(`holds data of engine ${name} (format 99)`);
   });
 
-  test("without a lock file gets none", async () => {
+  test("does not create a missing lock file", async () => {
     const copy = copyOf(dir, "unlocked");
     fs.rmSync(path.join(copy, "LOCK"));
     expect((await verify(copy)).exit).toBe(0);
     expect(fs.existsSync(path.join(copy, "LOCK"))).toBe(false);
   });
 
-  test("that somebody has open is locked, and let go of afterwards", async () => {
+  test("fails while the store is open, and releases its own lock afterwards", async () => {
     const engine = await openEngine(name, { dir, background: "inline" });
     const locked = await cli("verify", dir);
     await engine.close();
@@ -181,7 +187,7 @@ describe.each(CHECKABLE)("a folder of %s", (name) => {
   });
 });
 
-test("several damaged files are all named, though the store does not open", async () => {
+test("verify names every damaged file, even though the store cannot be opened", async () => {
   const dir = path.join(root, "several");
   const settings = { segmentSizeBytes: 64 * 1024 };
   const engine = await openEngine("hashlog", { dir, settings, background: "inline" });
@@ -203,13 +209,13 @@ test("several damaged files are all named, though the store does not open", asyn
   for (const { offset } of document!.problems) expect(offset).toBeLessThanOrEqual(1000);
 });
 
-describe("what is no data folder", () => {
+describe("verify on an unsupported path", () => {
   test.each([
-    ["a missing folder", "nowhere", 70, "there is no folder"],
-    ["an empty folder", "empty", 70, "is empty"],
-    ["a file", "file", 70, "is no folder"],
-    ["a folder of something else", "photos", 70, "is not a data folder of ringbench"],
-    ["a folder of an engine of somebody's own", "theirs", 70, "none of ringbench's own"],
+    ["rejects a missing folder", "nowhere", 70, "does not exist"],
+    ["rejects an empty folder", "empty", 70, "is empty"],
+    ["rejects a file", "file", 70, "is not a folder"],
+    ["rejects a folder with unrelated files", "photos", 70, "is not a ringbench data folder"],
+    ["rejects the folder of a custom engine", "theirs", 70, "not built into ringbench"],
   ])("%s", async (_, name, code, message) => {
     const dir = path.join(root, name);
     if (name === "file") fs.writeFileSync(dir, "x");
@@ -224,25 +230,25 @@ describe("what is no data folder", () => {
     if (name === "empty") expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("a native store has no check of its own, and is told so", async () => {
+  test("rejects a native store, which has no read-only check", async () => {
     const dir = path.join(root, "sqlite");
     const engine = await openEngine("sqlite", { dir });
     await engine.put(key(1), key(2));
     await engine.close();
     const { exit, err } = await verify(dir);
     expect(exit).toBe(64);
-    expect(err).toContain("has no check that leaves the folder as it is");
+    expect(err).toContain("has no read-only check");
   });
 
-  test("no folder at all is wrong usage", async () => {
+  test("exits with 64 if no folder is given", async () => {
     const { exit, err } = await cli("verify");
     expect(exit).toBe(64);
-    expect(err).toContain("verify needs <dir>");
+    expect(err).toContain("verify requires <dir>");
   });
 });
 
-test("a person reads what was checked, and another process is refused", async () => {
-  const dir = path.join(root, "spoken");
+test("verify fails while another process holds the lock, then prints what it checked", async () => {
+  const dir = path.join(root, "text-output");
   const program = `
     import { openEngine } from ${JSON.stringify(REGISTRY)};
     const engine = await openEngine("memory", { dir: ${JSON.stringify(dir)} });

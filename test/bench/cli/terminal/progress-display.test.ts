@@ -65,7 +65,7 @@ describe("on a terminal", () => {
     expect(screen()).toEqual(["lsm 1,234 50.0 ops/s"]);
   });
 
-  test("concurrent phases have the bar for a second each, and their own labels at the end", () => {
+  test("concurrent phases each get the bar for a second, and end with their own labels", () => {
     const { screen, begin, wait } = setUp();
     const [a, b] = [begin("a"), begin("b")];
     b.update(HALF);
@@ -90,7 +90,7 @@ describe("on a terminal", () => {
     expect(screen()).toEqual(["ringbench: hot", "a note", "one", "two", `lsm ${BAR}`]);
   });
 
-  test("the bar does not erase output that lacks its newline", () => {
+  test("the bar does not erase output that does not end in a newline", () => {
     const { display, screen, begin } = setUp();
     const phase = begin("lsm");
     for (const text of ["open", "ing"]) display.onEvent({ type: "output", stream: "stderr", text });
@@ -123,7 +123,7 @@ describe("on a narrow terminal", () => {
     return screen()[0]!;
   }
 
-  test("the bar shrinks first, then the label, and then the speed is left out", () => {
+  test("the bar shrinks first, then the label, and then the throughput is omitted", () => {
     const end = "50 % 50.0 ops/s, about 5 min left";
     expect(draw("hashlog readrandom", 80)).toBe(
       `hashlog readrandom [############............] ${end}`,
@@ -143,7 +143,7 @@ describe("on a narrow terminal", () => {
     }
   });
 
-  test("a terminal that reports 0 columns is taken to have 80", () => {
+  test("a terminal that reports 0 columns is assumed to have 80", () => {
     expect(draw(LONG, 0)).toBe(draw(LONG, 80));
   });
 });
@@ -177,7 +177,7 @@ describe("plain output", () => {
   });
 });
 
-describe.each([true, false])("the text of users (terminal: %s)", (isTTY) => {
+describe.each([true, false])("user-supplied text (terminal: %s)", (isTTY) => {
   const TEXT = "a\x1b[2Jb\nc";
 
   test("cannot move the cursor or add lines", () => {
@@ -191,7 +191,7 @@ describe.each([true, false])("the text of users (terminal: %s)", (isTTY) => {
     for (const line of screen()) expect(line).toMatch(/^a\\.*2Jb c/);
   });
 
-  test("cannot give commands to GitHub", () => {
+  test("cannot inject GitHub workflow commands", () => {
     vi.stubEnv("GITHUB_ACTIONS", "true");
     const { display, terminal, begin } = setUp({ isTTY });
     begin("::error::a").end({ ...ROW, invalid: true, failure: "##[error]b" });
@@ -200,7 +200,7 @@ describe.each([true, false])("the text of users (terminal: %s)", (isTTY) => {
   });
 });
 
-describe("a status", () => {
+describe("a status line", () => {
   test("is redrawn when it changes, and erased at the end", () => {
     const { display, terminal, screen } = setUp();
     display.showStatus("read 1 MiB");
@@ -214,7 +214,7 @@ describe("a status", () => {
     expect(screen()).toEqual(["ringbench: hot"]);
   });
 
-  test("has an estimate while a pace is known and work remains", () => {
+  test("has a time estimate while the pace is known and work remains", () => {
     const { display, screen, wait } = setUp();
     const show = (seconds: number, share: number) => {
       wait(seconds);
@@ -226,13 +226,13 @@ describe("a status", () => {
     expect(show(1, 0.001)).toBe("runs 0 %");
     expect(show(9, 0.25)).toBe("runs 25 %, about 30 s left");
     expect(show(10, 0.5)).toBe("runs 50 %, about 20 s left");
-    // A second round has a pace of its own.
+    // A second round is estimated from its own pace.
     expect(show(0, 0)).toBe("runs 0 %");
     expect(show(60, 0.25)).toBe("runs 25 %, about 3 min left");
     expect(show(180, 1)).toBe("runs 100 %");
   });
 
-  test("is printed every ten seconds in plain output, but a step always", () => {
+  test("is printed every ten seconds in plain output, whereas every step is printed", () => {
     const { display, screen, wait } = setUp({ isTTY: false, mayEndEarly: true });
     for (let second = 0; second < 16; second++) {
       display.showStatus(`second ${second}`, second / 64);

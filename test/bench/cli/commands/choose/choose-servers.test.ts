@@ -29,7 +29,7 @@ test("--cold is rejected for a database server", async () => {
   const { exit, err } = await cli("choose", "--store", address, "--cold");
   expect({ exit, err }).toEqual({
     exit: 64,
-    err: expect.stringContaining("--cold is for target engine, process, and not for store"),
+    err: expect.stringContaining("--cold applies only to target engine, process, not to store"),
   });
 });
 
@@ -147,7 +147,10 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         "workloadc",
         ...size,
       );
-      expect(loaded).toMatchObject({ exit: 0, err: expect.stringContaining("redis has ended") });
+      expect(loaded).toMatchObject({
+        exit: 0,
+        err: expect.stringContaining("redis has been stopped"),
+      });
     });
 
     test("a server with another durability is skipped, with a suggested flag", async () => {

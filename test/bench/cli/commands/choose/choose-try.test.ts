@@ -44,8 +44,8 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   const words = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
   const run = await cli("choose", ...SMALL, ...words);
   // The stores of the confirmation run are not kept.
-  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("keeps 2 stores") });
-  expect(run.err).toMatch(/2 profiles, and a confirmation run: about .*proof: loading 2 of 2/s);
+  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
+  expect(run.err).toMatch(/2 profiles and a confirmation run: about .*proof: loading 2 of 2/s);
   const answer = JSON.parse(run.out);
   expect(answer).toMatchObject({
     verdict: "better",
@@ -54,7 +54,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
     tried: [
       { settings: {}, opsPerSec: expect.any(Number) },
       { settings: { slow: false }, why: "no waiting", gain: { ratio: expect.any(Number) } },
-      { failure: expect.stringContaining("no setting nonsense") },
+      { failure: expect.stringContaining("unknown setting nonsense") },
     ],
   });
   expect(answer.gain.ciPercent[0]).toBeGreaterThan(0);

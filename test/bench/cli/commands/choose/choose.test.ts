@@ -22,7 +22,7 @@ test("choose prints its answer as one JSON document, and saves it in the report"
   const words = ["--reads", "100%", "--data", "1MB", "--seconds", "1", "--engines", "lmdb"];
   const keep = path.join(dir, "stores");
   const run = await cli("choose", ...words, "--keep", keep, "--out", out, "--json");
-  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("keeps 1 store") });
+  expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 1 store") });
   const choice = choiceSchema.parse(JSON.parse(run.out));
   expect(choice.answer.engines).toEqual(["lmdb"]);
   expect(choice.starts).toBeGreaterThanOrEqual(4);
@@ -75,7 +75,7 @@ test("Ctrl-C during loading stops choose immediately and removes its data", asyn
     if (text.includes("loading")) child.kill("SIGINT");
   });
   const [code] = await once(child, "exit");
-  expect({ code, said }).toEqual({ code: 130, said: expect.stringContaining("no answer") });
+  expect({ code, said }).toEqual({ code: 130, said: expect.stringContaining("no recommendation") });
   expect(fs.existsSync(path.join(dir, "data"))).toBe(false);
 });
 
@@ -101,7 +101,7 @@ test("--save does not overwrite a file that is not a saved question", async () =
   const file = path.join(dir, "mine.txt");
   fs.writeFileSync(file, "mine");
   const { exit, err } = await cli("choose", "--save", file, ...data);
-  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("name another") });
+  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("choose another") });
   expect(fs.readFileSync(file, "utf8")).toBe("mine");
 });
 
@@ -109,13 +109,16 @@ test("choose --cores rejects a single-threaded engine by name, before loading da
   const mine = engineForOneThread(dir);
   const words = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
   const { exit, err } = await cli("choose", ...words, ...data);
-  expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("mine.mjs: one thread") });
+  expect({ exit, err }).toEqual({
+    exit: 64,
+    err: expect.stringContaining("mine.mjs: only one thread"),
+  });
   expect(err).not.toContain("loading");
 });
 
 test.each([
-  ["--reads 80% --updates 30%", "add up to 110 %"],
-  ["--reads 0.8", "write 80%"],
+  ["--reads 80% --updates 30%", "add up to 100 %, got 110 %"],
+  ["--reads 0.8", "did you mean 80%?"],
   ["--reads 80% --deletes 20%", "would empty the store"],
   ["--reads 60% --inserts 20% --deletes 20% --clients 2 --cores 2", "remove --cores"],
   ["--clients 2 --cores 3", "add --clients 3"],
@@ -127,11 +130,11 @@ test.each([
   ["--data 900TB --engines lsm", "would fit"],
   ["--data 200", "add a unit, such as 200MB"],
   ["--need memory<100", "memory < 500 MB"],
-  ["--need cheap", "there are operations, read p99"],
+  ["--need cheap", "expected one of operations, read p99"],
   ["--skew steep", "--skew"],
   ["--like workloadz", "workloada"],
   ["--engines lsn", "lsm"],
-  ["--keep stores", "give one of them"],
+  ["--keep stores", "--keep and --dir cannot be used together"],
   ["--trace /no/such/file", "no such file"],
   ["--trace x.csv --reads 80%", "remove --reads"],
 ])("choose %s is rejected before anything is loaded", async (words, reason) => {

@@ -81,7 +81,7 @@ describe("port selection", () => {
     const taken = await takenPort();
     const { exit, err } = await up(a, "--nodes", "2", "--port", String(taken - 1));
     expect(exit).toBe(64);
-    expect(err).toContain(`taken: ${taken};`);
+    expect(err).toContain(`in use: ${taken};`);
     expect(fs.existsSync(a)).toBe(false);
   });
 
@@ -92,7 +92,7 @@ describe("port selection", () => {
     const ports = portsOf(here);
     expect(Math.min(...ports)).toBeGreaterThan(7101);
     expect(here.err).toContain(
-      `some ports from 7101 upwards are in use: the nodes take ${ports.join(", ")}`,
+      `some ports from 7101 upwards are in use: using ports ${ports.join(", ")}`,
     );
     expect(here.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
     expect(new Set([...ports, ...portsOf(aside)]).size).toBe(4);
@@ -112,7 +112,10 @@ test("cluster up rejects the folder of a store, and leaves it unchanged", async 
 test("a failed cluster up leaves no settings behind that would affect a retry", async () => {
   const port = ["--port", String((await takenPort()) - 1)];
   const unknown = await up(a, "--nodes", "1", "--engine", "lsmm", ...port);
-  expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining('no engine "lsmm"') });
+  expect(unknown).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining('unknown engine "lsmm"'),
+  });
   const empty = await up(a, "--nodes", "1", "--engine", "null", ...port);
   expect(empty.err).toContain(
     "engine null cannot be used in a cluster, which requires persistence and scans",
@@ -190,7 +193,7 @@ test("a cluster that reuses another cluster's address rejects that cluster's cli
   // The first cluster reports that its port is in use, and keeps its name on another port.
   const { exit, err } = await up(a);
   expect(exit).toBe(64);
-  expect(err).toContain(`are taken, ${port} of n1;`);
+  expect(err).toContain(`are in use: ${port} (n1);`);
   const other = (await takenPort()) - 1;
   const moved = await up(a, "--port", String(other));
   expect(moved.address).toBe(`${firstName}@${HOST}:${other}`);

@@ -42,10 +42,10 @@ describe("an in-process cluster", () => {
     expect(stats.writeAmplification).toBeLessThan(9);
     const other = await cli("ycsb", "run", ...store, ...workload, "--n", "2");
     expect(other).toMatchObject({ exit: 64 });
-    expect(other.err).toContain("give --engine memory --nodes 3 --n 3 --conflicts dvv, or");
+    expect(other.err).toContain("use --engine memory --nodes 3 --n 3 --conflicts dvv, or");
     const alone = await cli("ycsb", "run", "--engine", "memory", ...store.slice(4), ...workload);
     expect(alone).toMatchObject({ exit: 64 });
-    expect(alone.err).toContain("give --engine memory --nodes 3 --n 3 --conflicts dvv");
+    expect(alone.err).toContain("use --engine memory --nodes 3 --n 3 --conflicts dvv");
     const none = [...store.slice(0, 4), "--dir", path.join(dir, "nothing")];
     const unloaded = await cli("ycsb", "run", ...none, ...workload);
     expect(unloaded).toMatchObject({ exit: 64 });
@@ -108,7 +108,9 @@ describe("an in-process cluster", () => {
     expect(rows.map(({ cluster }) => cluster?.r)).toEqual([undefined, undefined, 1, 2]);
     const left = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
     expect(skipped.map(({ engine }) => engine)).toEqual(left);
-    expect(err).toContain("engine null x3 n3 r1 w1 is left out: engine null keeps nothing");
+    expect(err).toContain(
+      "skipping engine null x3 n3 r1 w1: engine null cannot be used for cluster nodes",
+    );
   });
 
   test.each([
@@ -125,7 +127,7 @@ describe("an in-process cluster", () => {
     ["--nodes 3 --r 4 --w 1", /CLUSTER_SETTINGS: R 4 exceeds N 3/],
     ["--nodes 3 --level TREE", /--level: unknown level "TREE"; did you mean "THREE"\?/],
     ["--nodes 3 --level ANY", /level ANY is valid only for writes/],
-    ["--nodes 3 --conflicts newest", /"newest"; there are dvv, vector-clock, lww, linear/],
+    ["--nodes 3 --conflicts newest", /"newest"; expected one of dvv, vector-clock, lww, linear/],
     ["--nodes 3 --conflicts linearizable --r 1 --w 1", /--r has no effect with/],
     [
       "--nodes 3 --conflicts linearizable",
@@ -133,8 +135,8 @@ describe("an in-process cluster", () => {
     ],
     ["--nodes 3 --level ONE,TWO", /only one consistency level/],
     ["--nodes 3 --r 1,2 --w 1", /must list the same number of values/],
-    ["--nodes 3 --r 1,1 --w 2,2", /x3 n3 r1 w2 is given twice/],
-    ["--nodes 3 --level ONE,ONE", /x3 n3 ONE is given twice/],
+    ["--nodes 3 --r 1,1 --w 2,2", /x3 n3 r1 w2 is specified twice/],
+    ["--nodes 3 --level ONE,ONE", /x3 n3 ONE is specified twice/],
   ])("ycsb run %s is rejected", async (flags, message) => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "none")];
     const workload = ["--preset", "workloadc", ...SMALL];

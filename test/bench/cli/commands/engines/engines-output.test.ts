@@ -167,7 +167,7 @@ describe("the line of engine statistics", () => {
       filterFalsePositives: 9,
     };
     const line =
-      "amplification: write 2.00, space 1.25; stalls: 4 of 3.00 ms; " +
+      "amplification: write 2.00, space 1.25; stalls: 4, 3.00 ms in total; " +
       "cache hits: 90.0 %; filter false positives: 0.90 %";
     expect(lineOf(one)).toBe(line);
     const others = [{ ...one, writeAmplification: 1 }, one, { ...one, writeAmplification: 9 }];

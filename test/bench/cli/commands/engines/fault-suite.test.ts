@@ -51,7 +51,7 @@ test("a planted bug is found, and the printed command reproduces it", () => {
   const result = faultResultSchema.parse(JSON.parse(bad.out));
   const [row] = result.rows;
   expect(countIncorrectOutcomes(row!)).toBe(1);
-  expect(formatFaultResult(result)).toContain(`Wrong or missing data without an error`);
+  expect(formatFaultResult(result)).toContain("wrong or missing data without an error");
   const { what, command } = row!.example!;
   expect(command).toContain(
     ` engines --suite faults --engines ${mine} --benchmarks 'changed byte' --case 14 ` +
@@ -99,7 +99,9 @@ test("durability memory is rejected, because it guarantees nothing after a kill"
 test("an out-of-range --case is rejected with the number of cases", async () => {
   const { exit, err } = await tried("--case", "5000000");
   expect(exit).toBe(64);
-  expect(err).toMatch(/--case must be from 0 to \d+, got 5000000: cut file of lsm has [\d,]+/);
+  expect(err).toMatch(
+    /--case must be from 0 to \d+, got 5000000: fault "cut file" has [\d,]+ cases for lsm/,
+  );
 });
 
 test("a fault without any checkable case exits with 2 instead of passing", () => {
@@ -110,7 +112,8 @@ test("a fault without any checkable case exits with 2 instead of passing", () =>
     expect(exit).toBe(2);
     expect(out).toMatch(/^No cases were run\./);
     expect(out).toContain(
-      "older file: no cases: each would be indistinguishable from an intact store; an open",
+      "older file: no cases: each would be indistinguishable from " +
+        "an intact store; rolling back an open",
     );
   }
 });

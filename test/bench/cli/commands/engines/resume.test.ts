@@ -58,13 +58,13 @@ async function interruptInSecondRound(args = TWICE) {
 describe("an interrupted comparison", () => {
   test("resumes with the missing trials, and ends like an uninterrupted one", async () => {
     const { folder, err } = await interruptInSecondRound();
-    expect(err).toContain("2 of 4 trials (all benchmarks on one store) are kept");
-    expect(err).toContain("go on with: ringbench engines --engines memory,hashlog");
+    expect(err).toContain("2 of 4 trials (all benchmarks on one store) are saved");
+    expect(err).toContain("to resume, run: ringbench engines --engines memory,hashlog");
     const kept = readResult(folder).rows.filter(({ run }) => run === 1);
 
     const resumed = await engines(TWICE, folder);
     expect(resumed).toMatchObject({ exit: 0, trials: ["hashlog 2", "memory 2"] });
-    expect(resumed.err).toContain("4 of them are done already");
+    expect(resumed.err).toContain("4 of them are already complete");
     const result = readResult(folder);
     expect(result.rows.filter(({ run }) => run === 1)).toEqual(kept);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([4, 4]);
@@ -96,7 +96,7 @@ describe("an interrupted comparison", () => {
     const { exit, err } = await engines(["--engines", "memory", ...SUITE], out, isLast);
     expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
     expect(err).toContain("there is nothing to resume");
-    expect(err).not.toContain("go on with");
+    expect(err).not.toContain("to resume, run");
     // Only the same command may replace the partial result.
     await expectRefused(["--engines", "hashlog", ...SUITE], out, /contains the runs of another/);
     expect(await engines(["--engines", "memory", ...SUITE], out)).toMatchObject({ exit: 0 });
@@ -161,7 +161,7 @@ describe("an interrupted comparison", () => {
     fs.rmSync(marker);
 
     const { exit, err } = await cli(...args);
-    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are done already")]);
+    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are already complete")]);
     const result = readResult(out);
     expect(result.rows.map(({ run }) => run)).toEqual([1, 2, 1, 2]);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([2, 2]);

@@ -66,11 +66,11 @@ describe("formatting of the live metrics", () => {
     expect(plain(formatWatchLines(stateOf()))).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  memory         4.00 MiB: index 3.00 MiB, cache 1.00 MiB",
-      "  disk           9.00 MiB in 3 files, dead 1.00 MiB, debt 2.00 MiB",
+      "  disk           9.00 MiB in 3 files, dead 1.00 MiB, compaction debt 2.00 MiB",
       "  amplification  write 1.50, read 2.00, space 1.10",
-      "  cache, filters 90.0 % hits now; 0.90 % filter false positives",
+      "  cache, filters 90.0 % cache hits now; 0.90 % filter false positives",
       "  stalls         2 (3.00 ms)",
-      "  levels         0: 4 of 1.00 MiB, 2: 9 of 8.00 MiB",
+      "  levels         L0: 4 files (1.00 MiB), L2: 9 files (8.00 MiB)",
       "  background     compaction (4 files [2J) for 1.20 s; " +
         "completed in this run: 12 flush, 3 compaction",
     ]);
@@ -79,16 +79,16 @@ describe("formatting of the live metrics", () => {
   test("formatWatchLine prints the main metrics on a single line", () => {
     expect(plain([formatWatchLine(stateOf())])).toEqual([
       "150 ops/s now, 125 mean, p99 now 42.0 µs, memory 4.00 MiB, disk 9.00 MiB, " +
-        "write ampl. 1.50, debt 2.00 MiB, 90.0 % hits now, stalls 2 (3.00 ms), " +
+        "write ampl. 1.50, compaction debt 2.00 MiB, 90.0 % cache hits now, stalls 2 (3.00 ms), " +
         "compaction (4 files [2J) for 1.20 s",
     ]);
   });
 
   test("engine statistics that are older than a second are shown with their age", () => {
     const old = stateOf({ statsAgeMs: 8200 });
-    expect(plain(formatWatchLines(old))[1]).toBe("  engine         figures 8.20 s old");
+    expect(plain(formatWatchLines(old))[1]).toBe("  engine         statistics 8.20 s old");
     expect(plain([formatWatchLine(old)])[0]).toContain(
-      "p99 now 42.0 µs, figures 8.20 s old, memory",
+      "p99 now 42.0 µs, statistics 8.20 s old, memory",
     );
   });
 
@@ -270,7 +270,7 @@ describe("from the command line", () => {
     expect(csv[0]).toContain("kind,startMs,endMs,busyMs,count,bytes,detail");
     expect(csv).toHaveLength(1 + 10 + 1);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
-    expect(page.includes("What the engines did by themselves")).toBe(true);
+    expect(page.includes("Background events of the engines")).toBe(true);
   });
 
   test("`ycsb` accepts -s and --watch together", async () => {

@@ -171,7 +171,7 @@ describe("a history", () => {
       .href;
     const code = `
       import { addToHistory, readHistory } from ${JSON.stringify(module)};
-      const metric = { of: "lsm fillseq", figure: "p99", conditions: [], values: [1] };
+      const metric = { of: "lsm fillseq", metricName: "p99", conditions: [], values: [1] };
       const set = { machine: {}, configuration: {}, metrics: [metric] };
       for (let i = 0; i < 5; i++) {
         addToHistory(process.argv[1], [{ ...set, startedAt: process.argv[2] + i }]);

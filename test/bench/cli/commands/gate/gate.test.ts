@@ -76,7 +76,7 @@ describe("gate compare", () => {
     const { exit, out } = await cli("gate", "compare", file("base.json"), ...metrics, ...outputs);
     expect([exit, JSON.parse(out).verdict]).toEqual([1, "regressed"]);
     const written = ["limits.md", "limits.xml"].map((name) => fs.readFileSync(file(name), "utf8"));
-    for (const text of [out, ...written]) expect(text).toMatch(/beyond the limit of 1\.00\sµs/);
+    for (const text of [out, ...written]) expect(text).toMatch(/violates the limit of 1\.00\sµs/);
   });
 
   test("`gate calibrate` reports smaller detectable slowdowns for more runs", async () => {
@@ -150,12 +150,12 @@ describe("gate compare", () => {
     fs.writeFileSync(file("nan.json"), text.replace(/"opsPerSec":[\d.]+/, '"opsPerSec":NaN'));
     fs.writeFileSync(file("rowless.json"), JSON.stringify({ ...JSON.parse(text), rows: [] }));
     const cases = {
-      "absent.json": [64, "no such file"],
+      "absent.json": [64, "does not exist"],
       "empty.json": [64, "is empty"],
       "foreign.json": [64, "not a ringbench result"],
-      "text.json": [64, "is not JSON"],
+      "text.json": [64, "is not valid JSON"],
       "nan.json": [2, "opsPerSec"],
-      "rowless.json": [2, "has no runs"],
+      "rowless.json": [2, "has no usable runs"],
       "synced.json": [2, "durability os in base, durability sync in head"],
     } as const;
     for (const [name, [exit, message]] of Object.entries(cases)) {
@@ -174,7 +174,7 @@ describe("gate compare", () => {
     const unknown = await cli("gate", "compare", ...sides, "--metrics", "p98");
     expect([unknown.exit, unknown.err]).toEqual([
       64,
-      expect.stringContaining('no metric is "p98"'),
+      expect.stringContaining('no metric matches "p98"'),
     ]);
   });
 });

@@ -4,7 +4,7 @@ import path from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { cli } from "../../run-cli.ts";
 
-test("the config of a result has the output flags, as in earlier releases", async () => {
+test("the config of a result includes the output flags, as in earlier releases", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-quorum-config-"));
   onTestFinished(() => fs.rmSync(dir, { recursive: true }));
   const [out, save] = [path.join(dir, "out"), path.join(dir, "saved.yaml")];

@@ -1,4 +1,4 @@
-// `ringbench quorum --predict`: its document, its table, and what it refuses.
+// Tests `ringbench quorum --predict`: its JSON document, its table, and the inputs that it rejects.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -31,8 +31,8 @@ async function documentOf(...argv: string[]): Promise<z.infer<typeof predictionS
   return JSON.parse(out);
 }
 
-describe("the document", () => {
-  test("has a row for each R and W, with the figures of the contract", async () => {
+describe("the JSON document", () => {
+  test("has a row for each R and W, with exactly the documented fields", async () => {
     const document = await documentOf("--latency", "lnkd-ssd", "--n", "3", ...FEW);
     expect(document).toMatchObject({ latency: "lnkd-ssd", seed: 1, samples: 20_000 });
     expect(document.rows.map(({ n, r, w }) => [n, r, w])).toEqual(
@@ -52,7 +52,7 @@ describe("the document", () => {
     }
   });
 
-  test("is the same for the same seed, and N = 3 and seed 1 are the defaults", async () => {
+  test("is the same for the same seed, and defaults to N = 3 and seed 1", async () => {
     const given = ["--latency", "lnkd-disk", ...FEW];
     const first = await documentOf(...given);
     expect(await documentOf(...given, "--n", "3", "--seed", "1")).toEqual(first);
@@ -71,19 +71,20 @@ describe("the document", () => {
   });
 });
 
-test("the table has the model beside the closed form", async () => {
+test("the table shows the sampled model next to the closed-form probabilities", async () => {
   const { exit, out, err } = await cli("quorum", "--predict", "--latency", "lnkd-disk", ...FEW);
   expect({ exit, err }).toEqual({ exit: 0, err: "" });
   expect(out).toMatch(/lnkd-disk .*N = 3/);
   expect(out).toContain("20,000 samples, seed 1");
-  // R, W, read, write, P(t=0), t, and the chance to see one of the last 1, 2, 3 and 10 versions.
+  // The columns are R, W, read latency, write latency, P(t=0), t, and the probability of reading
+  // one of the last 1, 2, 3 and 10 versions.
   expect(out).toMatch(
     /^1 {2}1 +0\.655 +10\.9 +4[34]\.\d\d +5\d\.\d +33\.33 +55\.56 +70\.37 +98\.27$/m,
   );
   expect(out).toMatch(/^3 {2}3 +4\.113 +111\.3 +100 +0 +100 +100 +100 +100$/m);
 });
 
-test("what is certain is 100 %, what is almost certain is not", async () => {
+test("only a certain outcome is shown as 100 %, and a near-certain one as >99.99", async () => {
   const zeros = ["W", "A", "R", "S"].flatMap((leg) => [`${leg},0,0`, `${leg},0.5,0`, `${leg},1,0`]);
   const file = latencyFile("zero.csv", zeros);
   const { rows } = await documentOf("--latency", file, "--n", "3", "--samples", "1000");
@@ -98,7 +99,7 @@ test("what is certain is 100 %, what is almost certain is not", async () => {
   expect(row).toMatchObject({ withinVersions: { 1: expect.closeTo(1 / 11) } });
 });
 
-test("a file of measured latencies takes the place of a model", async () => {
+test("--latency accepts a file of measured latencies instead of a model", async () => {
   const file = latencyFile("measured.csv", GOOD);
   const { description, rows } = await documentOf("--latency", file, "--n", "2", ...FEW);
   expect(description).toBe("measured, one way");
@@ -109,16 +110,16 @@ test("a file of measured latencies takes the place of a model", async () => {
   }
 });
 
-describe("wrong usage leaves with 64 and one line", () => {
+describe("invalid usage exits with 64 and a one-line error", () => {
   test.each([
-    [["--latency", "lnkd-sd"], /unknown model "lnkd-sd"; the nearest is "lnkd-ssd"/],
-    [["--latency", "no/such.csv"], /cannot read no\/such.csv: there is no such file/],
+    [["--latency", "lnkd-sd"], /unknown model "lnkd-sd"; did you mean "lnkd-ssd"\?/],
+    [["--latency", "no/such.csv"], /cannot read no\/such.csv: no such file/],
     [["--n", "0"], /--n "0" must be at least 1/],
     [["--n", "26"], /--n "26" must be at least 1 and at most 25/],
-    [["--n", "2.5"], /--n "2.5" is not a whole number/],
+    [["--n", "2.5"], /--n "2.5" is not an integer/],
     [["--samples", "10"], /--samples "10" must be at least 1000/],
     [["--samples", "1e12"], /--samples "1e12" must be/],
-    [["--read-level", "ONE"], /--read-level is for measuring/],
+    [["--read-level", "ONE"], /--read-level has no effect with --predict/],
     [["--seed", "-1"], /--seed "-1" must be at least 0/],
   ])("%j", async (argv, message) => {
     const { exit, out, err } = await cli("quorum", "--predict", ...argv);
@@ -130,9 +131,9 @@ describe("wrong usage leaves with 64 and one line", () => {
   test.each([
     ["negative.csv", GOOD.with(1, "W,0.9,-2"), /negative\.csv: line 3: .*negative/],
     ["missing.csv", GOOD.with(4, "A,0.9,"), /missing\.csv: line 6: .*missing/],
-    ["unsorted.csv", GOOD.with(7, "R,0.9,0.5"), /unsorted\.csv: line 9: .*below/],
+    ["unsorted.csv", GOOD.with(7, "R,0.9,0.5"), /unsorted\.csv: line 9: .*less than the previous/],
     ["nan.csv", GOOD.with(10, "S,0.9,NaN"), /nan\.csv: line 12: .*not a number/],
-  ])("%s is refused by line", async (name, rows, message) => {
+  ])("%s is rejected with the number of the invalid line", async (name, rows, message) => {
     const { exit, out, err } = await cli(
       "quorum",
       "--predict",

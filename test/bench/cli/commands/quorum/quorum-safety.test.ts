@@ -37,24 +37,27 @@ async function runExperiment(name: string, settings: object) {
 }
 
 describe("a short run with few clients", () => {
-  test.each(["1", "4"])("has the predicted stale reads with %s clients", async (clients) => {
-    const sizes = ["--operations", "1000", "--records", "100", "--clients", clients];
-    const { exit, rows, warnings } = await askQuorum(...ONE, ...sizes, "--staleness", "0.01");
-    const [{ staleReadFraction, predictedStaleFraction }] = rows;
-    expect(staleReadFraction).toBeGreaterThan(0.2);
-    // Three standard deviations of 500 reads.
-    expect(Math.abs(staleReadFraction - predictedStaleFraction)).toBeLessThan(0.06);
-    expect({ exit, warnings }).toEqual({ exit: 1, warnings: undefined });
-  });
+  test.each(["1", "4"])(
+    "measures the predicted fraction of stale reads with %s clients",
+    async (clients) => {
+      const sizes = ["--operations", "1000", "--records", "100", "--clients", clients];
+      const { exit, rows, warnings } = await askQuorum(...ONE, ...sizes, "--staleness", "0.01");
+      const [{ staleReadFraction, predictedStaleFraction }] = rows;
+      expect(staleReadFraction).toBeGreaterThan(0.2);
+      // The tolerance is three standard deviations for 500 reads.
+      expect(Math.abs(staleReadFraction - predictedStaleFraction)).toBeLessThan(0.06);
+      expect({ exit, warnings }).toEqual({ exit: 1, warnings: undefined });
+    },
+  );
 });
 
-describe("over a slow link", () => {
+describe("over a slow WAN link", () => {
   test.each([
     [40, SMALL],
     [400, SMALL],
     [400, ["--operations", "64", "--records", "64", "--clients", "64"]],
     [2000, ["--operations", "4000", "--records", "300", "--clients", "3"]],
-  ])("reads are stale for up to its latency of %i ms: %j", async (wanMs, sizes) => {
+  ])("reads are stale for up to the link's latency of %i ms: %j", async (wanMs, sizes) => {
     const { rows } = await askQuorum(...THREE_CENTRES, "--wan", `${wanMs}ms`, ...ONE, ...sizes);
     const [{ staleForMs, staleReadFraction, pacedRun, availability }] = rows;
     expect(staleForMs?.max).toBeGreaterThan(0.85 * wanMs);
@@ -64,25 +67,25 @@ describe("over a slow link", () => {
     expect(availability).toBe(1);
   });
 
-  test("the same holds for the latency model `wan`, whose replicas are 75 ms apart", async () => {
+  test("reads are stale for over 65 ms with the `wan` model, whose delay is 75 ms", async () => {
     const { rows } = await askQuorum("--latency", "wan", ...ONE, ...SMALL);
     expect(rows[0].staleForMs.max).toBeGreaterThan(65);
   });
 
-  test("requests that cross it do not time out", async () => {
+  test("requests that cross the link do not time out", async () => {
     const levels = ["--read-level", "QUORUM", "--write-level", "QUORUM"];
     const { exit, rows } = await askQuorum(...THREE_CENTRES, "--wan", "3s", ...levels, ...SMALL);
     expect(exit).toBe(0);
     expect(rows[0]).toMatchObject({ availability: 1, staleReadFraction: 0, lostUpdates: 0 });
   });
 
-  test("the table has the longest staleness, and says how it was measured", async () => {
+  test("the table shows the maximum staleness, and explains how it was measured", async () => {
     const { out } = await cli("quorum", ...THREE_CENTRES, "--wan", "400ms", ...ONE, ...SMALL);
     expect(out).toMatch(/^To span 10 round trips, .* 6 clients that pause 40\.0\sms/);
-    expect(out).toMatch(/stale for +at most .*\n.* (3[5-9]\d|40\d)\sms /);
+    expect(out).toMatch(/staleness p50 +max .*\n.* (3[5-9]\d|40\d)\sms /);
   });
 
-  test("an experiment that is too short says so", async () => {
+  test("an experiment that is too short for the link's latency prints a warning", async () => {
     const cluster = { nodes: { a: 1, b: 1 }, wan: "400ms" };
     const settings = { cluster, keyspace: { n: { a: 1, b: 1 } }, consistency: ["ONE", "ALL"] };
     const { out, page } = await runExperiment("short", settings);
@@ -91,11 +94,11 @@ describe("over a slow link", () => {
   });
 });
 
-describe("acknowledged writes in a loss", () => {
+describe("acknowledged writes when nodes or a data centre are lost", () => {
   const LOSS = [...THREE_CENTRES, "--wan", "20ms", "--survive", "dc=1", ...SMALL];
   const CHEAPEST = { r: 1, w: 3, readLevel: "LOCAL_ONE", writeLevel: "THREE" };
 
-  test("the answer says that they can be lost, and names the cheapest alternative", async () => {
+  test("the answer warns that they can be lost, and names the cheapest safe setting", async () => {
     const { exit, advice, answer, durable, durableAdvice } = await askQuorum(
       ...[...LOSS, "--read-p99", "20"],
     );
@@ -103,36 +106,41 @@ describe("acknowledged writes in a loss", () => {
     expect(durableAdvice).toEqual(CHEAPEST);
     expect(answer.text).toContain("It can lose acknowledged writes.");
     expect(answer.about.at(-1)).toMatch(
-      /^The cheapest setting where they survive is LOCAL_ONE for reads and THREE for writes: /,
+      /^The cheapest setting that preserves them is LOCAL_ONE for reads and THREE for writes: /,
     );
   });
 
-  test.each([[[]], [["--staleness", "1"]]])("--durable requires them: %j", async (more) => {
-    const { advice, answer, durable } = await askQuorum(...LOSS, "--durable", ...more);
-    expect({ advice, durable }).toEqual({ advice: CHEAPEST, durable: true });
-    expect(answer.about).toContain("Acknowledged writes survive the loss of any data centre.");
-    expect(answer.others[0]).toMatch(/acknowledged writes can be lost with one data centre$/);
-  });
+  test.each([[[]], [["--staleness", "1"]]])(
+    "--durable selects a setting that preserves them: %j",
+    async (more) => {
+      const { advice, answer, durable } = await askQuorum(...LOSS, "--durable", ...more);
+      expect({ advice, durable }).toEqual({ advice: CHEAPEST, durable: true });
+      expect(answer.about).toContain("Acknowledged writes survive the loss of any data centre.");
+      expect(answer.others[0]).toMatch(/losing one data centre can lose acknowledged writes$/);
+    },
+  );
 
-  test("with R and W, they need one more copy than nodes are lost", async () => {
+  test("preserving them requires W to exceed the number of lost nodes", async () => {
     const { advice, durable, durableAdvice } = await askQuorum("--survive", "nodes=1", ...SMALL);
     expect({ advice, durable }).toEqual({ advice: { r: 1, w: 1 }, durable: false });
     expect(durableAdvice).toEqual({ r: 1, w: 2 });
   });
 
-  test("a level that was excluded is named, but not measured", async () => {
+  test("a safe write level that the flags exclude is named, but not measured", async () => {
     const { exit, rows, answer, durableAdvice } = await askQuorum(...LOSS, ...ONE, "--durable");
     expect([exit, rows.length, durableAdvice]).toEqual([1, 1, null]);
-    expect(answer.about.at(-1)).toContain("where they survive is THREE, which was not measured");
+    expect(answer.about.at(-1)).toContain("that preserves them is THREE, which was not measured");
   });
 
-  test("a level whose writes stop during the loss is not offered as a way out", async () => {
+  test("a safe write level that is unavailable during the loss comes with a warning", async () => {
     const twoCentres = ["--dc", "a:3,b:3", "--wan", "20ms", "--survive", "dc=1"];
     const { answer } = await askQuorum(...twoCentres, ...ONE, ...SMALL);
-    expect(answer.about.join("\n")).toContain("is QUORUM, but its writes stop during that loss");
+    expect(answer.about.join("\n")).toContain(
+      "is QUORUM, but writes at that level fail during the loss",
+    );
   });
 
-  test("--durable needs a loss", async () => {
+  test("--durable requires --survive", async () => {
     const { exit, err } = await cli("quorum", "--durable");
     expect(exit).toBe(64);
     expect(err).toContain("add --survive nodes=1 or --survive dc=1");
@@ -147,16 +155,16 @@ describe("a repeated --survive", () => {
     ["dc=1", "nodes=2", 1],
     ["nodes=2", "nodes=1", 1],
     ["nodes=1", "dc=1", 0],
-  ])("must hold for %s and for %s", async (first, second, expected) => {
+  ])("requires a setting to survive both %s and %s", async (first, second, expected) => {
     const losses = ["--survive", first, "--survive", second];
     expect((await askQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses)).exit).toBe(expected);
   });
 
-  test("is repeated from a saved command and from a result", async () => {
+  test("is restored from a saved command and from a result", async () => {
     const [file, out] = [path.join(dir, "saved.yaml"), path.join(dir, "saved")];
     const losses = ["--survive", "nodes=2", "--survive", "dc=1", "--save", file, "--out", out];
     await askQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses);
-    const required = "requests go on with any 2 replicas, or any data centre lost";
+    const required = "requests succeed after the loss of any 2 replicas, or any data centre";
     for (const [i, source] of [file, path.join(out, "result.json")].entries()) {
       const again = await cli("run", source, "--out", path.join(dir, `again-${i}`));
       expect(again.out, again.err).toContain(required);
@@ -164,10 +172,10 @@ describe("a repeated --survive", () => {
   });
 });
 
-describe("data centres without a distance", () => {
+describe("warnings about data centres", () => {
   const NEAR = ["--dc", "a:1,b:1", ...ONE, ...SMALL];
 
-  test("are named in the first lines, with or without requirements", async () => {
+  test("a distance of 0 ms is reported first, with or without requirements", async () => {
     const out = path.join(dir, "near");
     const table = await cli("quorum", ...NEAR, "--out", out);
     expect(table.out.split("\n")[0]).toContain(ZERO_DISTANCE);
@@ -177,14 +185,14 @@ describe("data centres without a distance", () => {
     expect(warnings).toEqual([answer.about[0]]);
   });
 
-  test("so is a data centre without clients", async () => {
+  test("a data centre without clients is reported", async () => {
     const sizes = ["--operations", "100", "--records", "10", "--clients", "1"];
     const { warnings } = await askQuorum("--dc", "a:1,b:1", ...ONE, ...sizes);
-    expect(warnings?.[1]).toMatch(/^No client is in b, /);
+    expect(warnings?.[1]).toMatch(/^There are no clients in b, /);
   });
 });
 
-describe("the advice of an experiment counts primaries", () => {
+describe("the recommendation of an experiment takes PR and PW into account", () => {
   test.each([
     ["sloppy", { r: 2, w: 2, pr: 2, pw: [1, 2] }, "pw2"],
     ["strict", { r: 1, w: 1, pr: 2, pw: [1, 2] }, "pw2"],
@@ -193,6 +201,8 @@ describe("the advice of an experiment counts primaries", () => {
     const cluster = { nodes: 4, latency: "lnkd-disk" };
     const settings = { cluster, keyspace: { n: 3, quorum }, consistency };
     const { out } = await runExperiment(`${quorum}-${Object.keys(consistency)[0]}`, settings);
-    expect(out).toMatch(new RegExp(`: take [^:]*${name}[^:]*: of the settings whose reads miss`));
+    expect(out).toMatch(
+      new RegExp(`: Recommended: [^:]*${name}[^:]* among the settings without stale reads`),
+    );
   });
 });

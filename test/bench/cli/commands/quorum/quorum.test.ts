@@ -1,4 +1,5 @@
-// `ringbench quorum`: its document, its table with the advice, its report, and what it refuses.
+// Tests `ringbench quorum`: its JSON document, its table and recommendation, its report, and the
+// inputs that it rejects.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -18,7 +19,7 @@ interface SomeAnswer {
   readonly rows: readonly QuorumRow[];
 }
 
-/** For clusters over data centres, where each run takes seconds. */
+/** A small workload for clusters that span data centres, where each run takes seconds. */
 const SMALL = [...["--operations", "1000", "--records", "200", "--clients", "24", "--seed", "5"]];
 
 let dir = "";
@@ -30,7 +31,7 @@ afterAll(() => {
 });
 
 describe("a sweep over quorums", () => {
-  test("gives a row for each R and W, and names the cheapest that will do", async () => {
+  test("has a row for each R and W, and recommends the cheapest adequate setting", async () => {
     const out = path.join(dir, "report");
     const requirements = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
     const ran = await cli("quorum", ...FEW, ...requirements, "--json");
@@ -38,15 +39,16 @@ describe("a sweep over quorums", () => {
     const document = JSON.parse(ran.out);
     await expectAsRecorded("quorum", { exit: ran.exit, document });
     const pairs = document.rows.map(({ r, w }: Record<string, number>) => [r, w]);
-    expect(pairs).toEqual([[1, 1], [1, 2], [2, 1], [2, 2]]); // biome-ignore format: a square
+    expect(pairs).toEqual([[1, 1], [1, 2], [2, 1], [2, 2]]); // biome-ignore format: one line
     const [weakest, ...strict] = document.rows;
     expect(weakest.staleReadFraction).toBeGreaterThan(0.05);
     for (const row of strict) expect(row).toMatchObject({ staleReadFraction: 0, lostUpdates: 0 });
-    // Writes are slow here, and so is waiting for both.
+    // Writes are slow in this latency model, so waiting for two reads is cheaper than for two
+    // writes.
     expect(document.advice).toEqual({ r: 2, w: 1 });
     const interrupted = formatPartialSweep(document.rows.slice(0, 1), 4).split("\n");
     expect(interrupted).toHaveLength(5);
-    expect(interrupted[3]).toBe("1 of 4 settings were measured: too few for advice");
+    expect(interrupted[3]).toBe("only 1 of 4 settings were measured: too few for a recommendation");
     const [name] = fs.readdirSync(out).filter((file) => file.endsWith(".json"));
     const result = parseResult(fs.readFileSync(path.join(out, name!), "utf8"));
     expect(result.kind).toBe("quorum");
@@ -59,7 +61,7 @@ describe("a sweep over quorums", () => {
     ]);
   });
 
-  test("in real time says what each setting costs", async () => {
+  test("reports the CPU cost of each setting when it runs in real time", async () => {
     const few = ["--n", "1", "--operations", "100", "--records", "100"];
     const { exit, out } = await cli("quorum", ...few, "--target", "process", "--json");
     expect(exit).toBe(0);
@@ -67,7 +69,7 @@ describe("a sweep over quorums", () => {
     expect(row.costs.cpuNs).toBeGreaterThan(0);
   });
 
-  test("over data centres has each level, and pairs with fast reads", async () => {
+  test("across data centres, covers each level and the level pairs with local reads", async () => {
     const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms"];
     const { exit, out } = await cli("quorum", ...where, ...SMALL, "--json");
     expect(exit).toBe(0);
@@ -92,7 +94,7 @@ describe("a sweep over quorums", () => {
     const promising = ["QUORUM", "EACH_QUORUM", "ALL", "LOCAL_QUORUM EACH_QUORUM"];
     for (const [level, row] of rows) {
       expect([level, row.promisesFresh]).toEqual([level, promising.includes(level)]);
-      // While all answer, a write at QUORUM is in every data centre before it is acknowledged.
+      // While all nodes are up, a QUORUM write reaches every data centre before it is acknowledged.
       const isFresh = row.promisesFresh === true || level === "LOCAL_QUORUM QUORUM";
       expect(Object.keys(row.centres!)).toEqual(["a", "b", "c"]);
       for (const { clients, reads, staleReads } of Object.values(row.centres!)) {
@@ -101,7 +103,7 @@ describe("a sweep over quorums", () => {
         expect([level, staleReads > 0]).toEqual([level, !isFresh]);
       }
       expect(row.staleForMs === undefined).toBe(isFresh);
-      // A near one answers in less than the way to a far one.
+      // A read from the local data centre takes less than the one-way WAN delay.
       const isNear = /ONE|TWO|THREE|LOCAL/.test(level);
       expect([level, row.readLatencyNs.p50 < 10e6]).toEqual([level, isNear]);
     }
@@ -109,7 +111,7 @@ describe("a sweep over quorums", () => {
     expect(p50Of("ONE")).toBeLessThanOrEqual(p50Of("LOCAL_QUORUM"));
   });
 
-  test("judges reads that nobody promises to be fresh with the loss to survive", async () => {
+  test("measures staleness during the --survive loss if freshness is not guaranteed", async () => {
     const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
     const out = path.join(dir, "loss");
     const ran = await cli("quorum", ...where, ...SMALL, "--json", "--out", out);
@@ -117,7 +119,7 @@ describe("a sweep over quorums", () => {
     const { advice, answer, rows } = JSON.parse(ran.out);
     expect(advice).toEqual({ level: "QUORUM", r: 5, w: 5 });
     expect([answer.text, ...answer.about].join(" ")).toMatch(
-      /^Take QUORUM: .* R=5 .* W=5 of N=9 .* Promised: .*any data cent/,
+      /^Recommended: QUORUM\. .* R=5 .* W=5 of N=9 .* Guaranteed: .*any data cent/,
     );
     const mixed = rows.find(({ readLevel: read, writeLevel: write }: QuorumRow) => {
       return read === "LOCAL_QUORUM" && write === "QUORUM";
@@ -126,15 +128,18 @@ describe("a sweep over quorums", () => {
     expect(mixed.withLoss.of).toEqual(["c"]);
     expect(mixed.withLoss.staleReadFraction).toBeGreaterThan(0.05);
     expect(mixed.withLoss.staleForMs.max).toBeGreaterThan(100);
-    // Levels that end with a data centre cannot win, nor can pairs that wait for more than QUORUM.
+    // Levels that fail when a data centre is lost cannot be recommended, nor can pairs that wait
+    // for more replicas than QUORUM, so they are not measured.
     expect(rows.length).toBeLessThan(6);
     const page = fs.readFileSync(path.join(out, "report.html"), "utf8");
     expect(page).toContain(`id="verdict"><p class="answer">${answer.text}</p>`);
-    expect(page).toContain("Required: no stale reads; requests go on with any data centre lost.");
-    expect(page).not.toContain("one run does not show how far runs differ");
+    expect(page).toContain(
+      "Required: no stale reads; requests succeed after the loss of any data centre.",
+    );
+    expect(page).not.toContain("a single run does not show the run-to-run variation");
   });
 
-  test("tries the levels of reads and writes that it is given", async () => {
+  test("measures only the levels that --read-level and --write-level select", async () => {
     const levels = ["--read-level", "quorum,ONE", "--write-level", "ANY"];
     const { exit, out } = await cli("quorum", ...SMALL, ...levels, "--json");
     expect(exit).toBe(0);
@@ -147,7 +152,7 @@ describe("a sweep over quorums", () => {
     ]);
   });
 
-  test("leaves open what so few operations cannot tell", async () => {
+  test("is undecided if there are too few operations to check a requirement", async () => {
     const level = ["--read-level", "ONE", "--write-level", "ONE", "--latency", "lnkd-disk"];
     const ask = (...limits: string[]) => cli("quorum", ...SMALL, ...level, ...limits, "--json");
     const [row] = JSON.parse((await ask()).out).rows;
@@ -164,14 +169,14 @@ describe("a sweep over quorums", () => {
     );
   });
 
-  test("names the nearest setting if nothing fits, and the requirement it breaks", async () => {
+  test("names the closest setting and its unmet requirement if no setting qualifies", async () => {
     const where = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
     const ran = await cli("quorum", ...where, ...SMALL);
     expect(ran.exit).toBe(1);
     const nearest = "LOCAL_QUORUM for reads and EACH_QUORUM for writes";
-    const misses = "the loss of one data centre can end writes";
+    const misses = "writes can fail while a data centre is down";
     expect(ran.out).toContain(
-      `No level meets all requirements. The nearest is ${nearest}, but ${misses}.\n`,
+      `No level meets all requirements. The closest is ${nearest}, but ${misses}.\n`,
     );
     const json = await cli("quorum", ...FEW, "--write-p99", "0.001", "--json");
     expect(json.exit).toBe(1);
@@ -182,21 +187,23 @@ describe("a sweep over quorums", () => {
     ]);
   });
 
-  test("says which levels there cannot be, and why others will not do", async () => {
+  test("reports the levels that are impossible, and why others do not qualify", async () => {
     const few = ["--operations", "200", "--records", "100", "--clients", "4"];
     const where = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
     const { exit, out, err } = await cli("quorum", ...where, ...few);
     expect(exit).toBe(0);
-    expect(err).toContain("left out: level THREE asks for 3 replicas, and N is 2");
-    expect(out).toMatch(/^Take ONE: it is the smallest quorum within 5 % of the lowest latency/);
+    expect(err).toContain("skipped: level THREE requires 3 replicas, but N is 2");
     expect(out).toMatch(
-      /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*does not show the noise/,
+      /^Recommended: ONE\. .* it is the smallest quorum within 5 % of the lowest latency/,
+    );
+    expect(out).toMatch(
+      /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*run-to-run variation is unknown/,
     );
     expect(out).toMatch(/^reads +writes .* stale reads +in a +in b .* lost +available$/m);
-    expect(out).toContain("  not ALL: the loss of one data centre can end requests");
+    expect(out).toContain("  rejected ALL: requests can fail while a data centre is down");
   });
 
-  test("answers once for each combination of the values that are listed", async () => {
+  test("answers once for each combination of the listed values", async () => {
     const out = path.join(dir, "lists");
     const sizes = ["--records", "100", "--operations", "100", "--latency", "lnkd-disk"];
     const lists = ["--n", "1,2", "--clients", "2", "--value", "100,1KiB"];
@@ -217,7 +224,7 @@ describe("a sweep over quorums", () => {
       answers.flatMap(({ factors, rows }) => rows.map(() => factors.valueBytes)),
     );
     expect(rows.at(-1)!.factors).toEqual({ n: 2, valueBytes: 1024, r: 2, w: 2 });
-    expect(answer!.about[3]).toMatch(/^n 2, valueBytes 1024: Take R=/);
+    expect(answer!.about[3]).toMatch(/^n 2, valueBytes 1024: Recommended: R=/);
     expect(config).toMatchObject({ n: ["1", "2"], value: ["100", "1KiB"], clients: "2" });
     const text = (await ask()).out.trimEnd().split("\n");
     expect(text.slice(-5).map((line) => line.trim().split(/ {2,}/).slice(0, 2))).toEqual([
@@ -226,30 +233,30 @@ describe("a sweep over quorums", () => {
     ]);
   });
 
-  test("refuses what cannot be, before anything runs", async () => {
+  test("rejects invalid flags before anything runs", async () => {
     for (const [words, text] of [
       [["--latency", "wann"], "wan"],
       [["--workload", "write-reads"], "write-read"],
-      [["--survive", "1"], "nodes=1"],
-      [["--survive", "nodes=2"], "fewer than --n"],
+      [["--survive", "1"], "use nodes=K"],
+      [["--survive", "nodes=2"], "less than --n"],
       [["--target", "sime"], "sim"],
       [["--n", "0"], "--n"],
       [["--n", "1,0"], "--n"],
       [["--value", "100,1KB,x"], "--value"],
       [["--latency", "mine,1.csv"], "mine,1.csv"],
-      [["--target", "process"], "--latency is for virtual time"],
-      [["--predict"], "--operations is for measuring"],
+      [["--target", "process"], "--latency is not supported on target process"],
+      [["--predict"], "--operations has no effect with --predict"],
       [["--engine", "sqlite"], "--target process"],
       [["--wan", "10ms"], "--dc eu:3,us:3"],
-      [["--survive", "dc=1"], "fewer than --n"],
-      [["--read-level", "ANY"], "--read-level ANY: level ANY is for writes alone"],
+      [["--survive", "dc=1"], "less than --n"],
+      [["--read-level", "ANY"], "--read-level ANY: level ANY is valid only for writes"],
       [["--write-level", "QUORRUM"], "QUORUM"],
-      [["--write-level", "THREE"], "level THREE asks for 3 replicas"],
-      [["--dc", "a:3,a:3"], "a is given twice"],
-      [["--dc", "a:3,b:3", "--latency", "wan"], "with --dc give --wan"],
+      [["--write-level", "THREE"], "level THREE requires 3 replicas"],
+      [["--dc", "a:3,a:3"], "a is listed twice"],
+      [["--dc", "a:3,b:3", "--latency", "wan"], "cannot be combined with --dc; use --wan"],
       [["--dc", "a:3,b"], "--dc b"],
       [["--dc", "a:3,b:3", "--wan", "10"], "as 200ms"],
-      [["--dc", "a:3,b:3", "--survive", "dc=2"], "fewer than --dc has"],
+      [["--dc", "a:3,b:3", "--survive", "dc=2"], "less than the number of data centres in --dc"],
     ] as const) {
       const { exit, out, err } = await cli("quorum", ...FEW, ...words);
       expect({ exit, out }).toEqual({ exit: 64, out: "" });

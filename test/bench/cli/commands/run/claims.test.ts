@@ -1,4 +1,4 @@
-// Claims of an experiment file, from the command line to the exit code.
+// Tests the claims of an experiment file end to end, from the command line to the exit code.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -25,7 +25,7 @@ afterAll(() => {
 
 function fileOf(name: string, claims: readonly string[]): string {
   const file = path.join(dir, name);
-  // Virtual time has no noise, so that one run of each decides.
+  // Virtual time has no noise, so a single run of each setting is conclusive.
   const lines = [
     "target: sim",
     "engine: memory",
@@ -42,7 +42,7 @@ function readsOneReplica({ cluster }: PlannedRun): boolean {
   return isDeepStrictEqual(cluster!.read, { count: 1 });
 }
 
-test("run and report judge the claims, and the exit code says it", async () => {
+test("`run` and `report` evaluate the claims, and set the exit code accordingly", async () => {
   const out = path.join(dir, "run");
   const file = fileOf("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
   const ran = await cli("run", file, "--out", out);
@@ -60,7 +60,7 @@ test("run and report judge the claims, and the exit code says it", async () => {
   expect(junit).toContain('tests="1" failures="1"');
 });
 
-test("names of entries stand for them in rows and claims, and equal ones are two", async () => {
+test("`as` aliases name entries in rows and claims, and keep equal entries distinct", async () => {
   const file = path.join(dir, "names.yaml");
   const lines = [
     "target: sim",
@@ -90,12 +90,12 @@ test("names of entries stand for them in rows and claims, and equal ones are two
     ]),
   );
   expect(rows).toHaveLength(30);
-  // Their names say in what they differ.
+  // The aliases replace the individual settings as factors.
   expect(Object.keys(rows[0]!.factors!).sort()).toEqual(["consistency", "load", "workload"]);
 });
 
-test("run RESULT tells that an engine writes 30 % more than it did", async () => {
-  // The module stays as it is, or the result would refuse it.
+test("`run RESULT` detects that an engine writes 30 % more than before", async () => {
+  // The factor is read from a file, because a rerun would reject a modified module.
   const counted = path.join(dir, "counted.txt");
   const writing = (factor: number) => fs.writeFileSync(counted, String(factor));
   const stats = `{ async open(options) {
@@ -127,7 +127,7 @@ test("run RESULT tells that an engine writes 30 % more than it did", async () =>
   expect(more).toMatchObject({ exit: 1, out: expect.stringMatching(/^writeAmpl.* fails/m) });
 });
 
-/** A tenth of the reads from a single replica are stale, and no others. */
+/** Adds staleness to a row: 10 % of the reads are stale with R = 1, and none otherwise. */
 function addStaleReads(row: Row, run: PlannedRun): Row {
   const [reads, staleReads] = [20_000, readsOneReplica(run) ? 2000 : 0];
   const staleness = {
@@ -144,7 +144,7 @@ function addStaleReads(row: Row, run: PlannedRun): Row {
   return { ...row, staleness };
 }
 
-test("run RESULT runs its experiment again, and says what agrees", async () => {
+test("`run RESULT` reruns the experiment, and reports which metrics agree", async () => {
   const fake = createFakeExecutor({ amendRow: addStaleReads });
   const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
   const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
@@ -154,11 +154,11 @@ test("run RESULT runs its experiment again, and says what agrees", async () => {
   const ran = await run(first, again);
   expect(ran).toMatchObject({ exit: 0 });
   expect(ran.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
-  // What fails again agrees with the result.
-  expect(ran.out).toMatch(/^r=2 staleReads > 50 % \(failed before, too\) +fails/m);
+  // A claim that failed before and fails again agrees with the earlier result.
+  expect(ran.out).toMatch(/^r=2 staleReads > 50 % \(also failed before\) +fails/m);
   expect(ran.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
 
-  // As if the engine or the machine of the first run had been another one.
+  // Simulates a first run on a different engine or machine.
   const document = path.join(first, "result.json");
   const result = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   result.rows[0]!.staleness!.staleReads *= 2;
@@ -167,7 +167,7 @@ test("run RESULT runs its experiment again, and says what agrees", async () => {
   expect(other).toMatchObject({ exit: 1, out: expect.stringMatching(/^r=1 .* fails/m) });
 });
 
-test("a result with code runs only if that is allowed, after the code was shown", async () => {
+test("a result that contains code prints it, and runs only with --allow-code", async () => {
   const mine = path.join(dir, "mine.mjs");
   const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
   fs.writeFileSync(mine, `export { memoryModule as engine } from "${memory}";\n`);
@@ -185,7 +185,7 @@ test("a result with code runs only if that is allowed, after the code was shown"
   const allowed = await cli("run", out, "--allow-code", "--out", path.join(dir, "allowed"));
   expect(allowed).toMatchObject({ exit: 0 });
 
-  // A result that conceals its code.
+  // Removes the list of modules, so that the result conceals its code.
   const document = path.join(out, "result.json");
   const { modules: _, ...result } = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   fs.writeFileSync(document, JSON.stringify(result));
@@ -197,23 +197,23 @@ test("a result with code runs only if that is allowed, after the code was shown"
   expect(fs.existsSync(ran)).toBe(false);
 });
 
-test("a claim that does not fit is refused before anything runs, with its place", async () => {
+test("an invalid claim is rejected with its line and column before anything runs", async () => {
   const file = fileOf("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
   expect([exit, err]).toEqual([
     64,
-    expect.stringContaining('wrong.yaml:7:5: unknown value of r "3"; there are 1, 2'),
+    expect.stringContaining('wrong.yaml:7:5: unknown value of r "3"; expected one of 1, 2'),
   ]);
   expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
 });
 
-test("a claim alone is no list, and virtual time needs no repeats", async () => {
+test("a single claim needs no list, and requires no repeats in virtual time", async () => {
   const lines = ["engine: memory", "workload: {name: workloada, records: 10, operations: 10}"];
   const dryRun = async (...more: readonly string[]) => {
     const file = path.join(dir, "alone.yaml");
     fs.writeFileSync(file, `${[...lines, "claims: p99 < 5 ms", ...more].join("\n")}\n`);
     const { exit, out } = await cli("run", file, "--dry-run", "--out", dir);
-    return { exit, needs: /claims: .* takes \d+ repeats/.test(out) };
+    return { exit, needs: /claims: .* requires \d+ repeats/.test(out) };
   };
   expect(await dryRun()).toEqual({ exit: 0, needs: true });
   expect(await dryRun("target: sim")).toEqual({ exit: 0, needs: false });

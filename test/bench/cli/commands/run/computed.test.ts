@@ -1,4 +1,5 @@
-// Experiments that compute instead of measuring, from the file to the report.
+// Tests experiments that compute their metrics instead of measuring them, from the file to the
+// report.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -29,7 +30,7 @@ function fileOf(name: string, ...lines: string[]): string {
 
 const PLACEMENT = "placement: {strategy: [plain-random, random-tokens], nodes: 10, tokens: 4}";
 
-test("figures stand everywhere without latencies, and the result runs again", async () => {
+test("computed metrics appear in all outputs without latencies, and can be rerun", async () => {
   const claim = "claims: random-tokens efficiency > plain-random";
   const file = fileOf("placement.yaml", "repeat: 5", PLACEMENT, claim);
   const out = path.join(dir, "placement");
@@ -44,8 +45,8 @@ test("figures stand everywhere without latencies, and the result runs again", as
   // Each repeat has its own ring.
   expect(new Set(rows.map(({ figures }) => figures!.spread)).size).toBe(10);
   const columns = "result,kind,startedAt,seed,engine,benchmark";
-  const figures = "factorStrategy,spread,efficiency";
-  expect(textOf("rows.csv").split("\n")[0]).toBe(`${columns},run,${figures}`);
+  const metricColumns = "factorStrategy,spread,efficiency";
+  expect(textOf("rows.csv").split("\n")[0]).toBe(`${columns},run,${metricColumns}`);
   expect(textOf("medians.csv").split("\n")).toHaveLength(1 + 2 + 1);
   const page = textOf("report.html");
   expect(page).toContain("<h2>Placement of keys on nodes: computed, not measured</h2>");
@@ -56,7 +57,7 @@ test("figures stand everywhere without latencies, and the result runs again", as
   expect(again.out).toMatch(/^strategy=random-tokens efficiency within 10 % of 100.00 % +holds/m);
 });
 
-test("a part that computes stands beside one that measures", async () => {
+test("one experiment can have both a computed and a measured part", async () => {
   const file = fileOf(
     "parts.yaml",
     "workload: {name: workloada, records: 10, operations: 10}",
@@ -70,22 +71,29 @@ test("a part that computes stands beside one that measures", async () => {
 });
 
 test.each([
-  ["p99 < 5 ms", "placement measures nothing, and has no p99, but spread, efficiency"],
-  ["firstPing < 2", "placement measures nothing, and has no firstPing, but spread, efficiency"],
-])("%s is refused before anything runs", async (claim, reason) => {
+  [
+    "p99 < 5 ms",
+    "placement is a computation and does not produce p99; its metrics are spread, efficiency",
+  ],
+  [
+    "firstPing < 2",
+    "placement is a computation and does not produce firstPing; its metrics are spread, efficiency",
+  ],
+])("the claim %s is rejected before anything runs", async (claim, reason) => {
   const file = fileOf("wrong.yaml", PLACEMENT, "claims:", `  - ${claim}`);
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
   expect([exit, err]).toEqual([64, expect.stringContaining(`wrong.yaml:3:5: ${reason}`)]);
   expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
 });
 
-test("a measured run has no computed figure", async () => {
+test("a claim about a computed metric is rejected for a measured run", async () => {
   const file = fileOf("store.yaml", "workload: workloada", "claims:", "  - efficiency > 90 %");
   const { exit, err } = await cli("run", file, "--dry-run", "--out", dir);
-  const reason = "store.yaml:3:5: workloada has no efficiency: it is a metric of placement";
+  const reason =
+    "store.yaml:3:5: workloada does not produce efficiency, which is a metric of placement";
   expect([exit, err]).toEqual([64, expect.stringContaining(reason)]);
 });
 
-test.each(listPresetNames(PUBLISHED_PRESETS_DIR))("the claims of %s fit its plan", async (name) => {
+test.each(listPresetNames(PUBLISHED_PRESETS_DIR))("preset %s has valid claims", async (name) => {
   expect(await cli("run", name, "--dry-run", "--json", "--out", dir)).toMatchObject({ exit: 0 });
 });

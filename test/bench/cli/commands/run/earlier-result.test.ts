@@ -9,7 +9,7 @@ import { cli } from "../../run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-earlier-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("all code of a result is shown before any may run, and no hash says where it goes", () => {
+test("all code of a result is shown first, and a forged hash cannot redirect its copy", () => {
   const files = ["./one.mjs", "./two.mjs"];
   const earlier = {
     experiment: { engine: files },
@@ -31,7 +31,7 @@ test("all code of a result is shown before any may run, and no hash says where i
     expect(path.relative(path.join(out, "code"), copy)).not.toMatch(/^\.\./);
 });
 
-test("restored imports stay in the folder, wherever their paths and links there lead", () => {
+test("restored imports stay in the output folder, despite `..` paths and symlinks", () => {
   const home = fs.mkdtempSync(path.join(dir, "restored-"));
   const [out, outside] = [path.join(home, "out"), path.join(home, "outside")];
   const imports = ["../up.mjs", `${"../".repeat(20)}${outside}/a.mjs`, `${outside}/b.mjs`];
@@ -53,7 +53,7 @@ test("restored imports stay in the folder, wherever their paths and links there 
 });
 
 test.each(["", '"schemaVersion": 1, '])(
-  "an experiment named result.json runs no code: %s",
+  "an experiment file named result.json cannot run code: %s",
   async (more) => {
     const folder = fs.mkdtempSync(path.join(dir, "named-"));
     const [module, mark, file] = ["m.mjs", "mark", "result.json"].map((name) =>

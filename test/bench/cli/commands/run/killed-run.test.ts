@@ -1,5 +1,5 @@
-// An experiment that is killed together with its reaper cannot clean up: its nodes end by
-// themselves, and the next one removes what it has left.
+// An experiment that is killed together with its reaper (the process that cleans up after it)
+// cannot clean up. Its nodes must exit on their own, and the next experiment must remove its data.
 
 import { spawn } from "node:child_process";
 import fs from "node:fs";
@@ -31,7 +31,7 @@ function fileOf(name: string, ...lines: string[]): string {
 }
 
 test.runIf(fs.existsSync("/proc/self/stat"))(
-  "kill -9 of an experiment and its reaper leaves no node; the next removes its data (needs /proc)",
+  "after kill -9 of a run and its reaper, the next run removes its nodes and data (needs /proc)",
   async () => {
     const endless = fileOf(
       "endless.yaml",
@@ -57,7 +57,7 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     await vi.waitFor(() => expect(findNodePid(cluster, "n1")).toBeUndefined(), TIMES);
     expect(findLeftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
 
-    // One that cannot be locked is no reason to stop.
+    // A leftover folder that cannot be locked does not stop the next run.
     const foreign = path.join(dir, "foreign", "ringbench-data-abcdef");
     fs.mkdirSync(foreign, { recursive: true });
     fs.mkdirSync(path.join(dir, "foreign", "LOCK"));
@@ -67,9 +67,9 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     const next = fileOf("next.yaml", "engine: memory", workload);
     const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
     expect(exit).toBe(0);
-    expect(err).toContain("removed what a run that was killed has left: ");
+    expect(err).toContain("removed data left behind by a killed run: ");
     expect(findNodePid(cluster, "n2")).toBeUndefined();
-    expect(err).toMatch(/cannot remove \S*foreign\S* of a run that was killed: /);
+    expect(err).toMatch(/cannot remove \S*foreign\S*, left behind by a killed run: /);
     expect(findLeftoverDataDirs(dir)).toEqual([foreign]);
   },
 );

@@ -1,4 +1,5 @@
-// A result says when, where and with what code its rows were measured, also after a resume.
+// Tests that a result records when, where and with which code its rows were measured, even after a
+// resume.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -40,7 +41,7 @@ function dropLastRun(out: string): void {
   fs.writeFileSync(path.join(out, "runs.jsonl"), read(out, "runs.jsonl").replace(/.*\n$/, ""));
 }
 
-/** Removes all that earlier releases did not record. */
+/** Removes the fields that earlier releases did not record. */
 function makeLegacy(out: string): string {
   const added = ["at", "session", "sessions", "measuredAt", "measuredOn"];
   const strip = (line: string) => {
@@ -65,16 +66,19 @@ function pickMeasured({ startedAt, finishedAt, environment, rows }: Result) {
 test.each([
   ["this release", copyFinished],
   ["an earlier release", () => makeLegacy(copyFinished())],
-])("a finished experiment of %s keeps its dates and environment anywhere", async (_, prepare) => {
-  const out = prepare();
-  const before = readResult(out);
-  moveToOtherMachine();
-  expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
-  expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
-  expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
-});
+])(
+  "a finished result of %s keeps its dates and environment on another machine",
+  async (_, prepare) => {
+    const out = prepare();
+    const before = readResult(out);
+    moveToOtherMachine();
+    expect(await fakeCli("run", FILE, "--out", out)).toMatchObject({ exit: 0 });
+    expect(pickMeasured(readResult(out))).toEqual(pickMeasured(before));
+    expect(getResultAddress(readResult(out))).toBe(getResultAddress(before));
+  },
+);
 
-test("a resumed result dates each row and each session, also once it is published", async () => {
+test("a resumed result has a date for each row and session, also when published", async () => {
   const out = copyFinished();
   const before = readResult(out);
   expect(await fakeCli("run", FILE, "--repeat", "3", "--out", out)).toMatchObject({ exit: 0 });
@@ -88,7 +92,7 @@ test("a resumed result dates each row and each session, also once it is publishe
   expect(stamps(result)).toEqual([...stamps(before), added]);
   expect(added[1]).toMatch(/^[0-9a-f]{10}$/);
   expect(getResultAddress(result)).not.toBe(getResultAddress(before));
-  expect(read(out, "report.html")).toContain("resumed until");
+  expect(read(out, "report.html")).toContain("resumed, finished");
 
   const text = formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" });
   const published = parsePublished(text, "published").result;
@@ -99,17 +103,19 @@ test("a resumed result dates each row and each session, also once it is publishe
 test.each([
   ["this release", copyFinished],
   ["an earlier release", () => makeLegacy(copyFinished())],
-])("runs of %s are not continued on another machine, and are kept", async (_, prepare) => {
+])("runs of %s are kept, but cannot be resumed on another machine", async (_, prepare) => {
   const out = prepare();
   const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
   const before = files();
   moveToOtherMachine();
   const { exit, err } = await fakeCli("run", FILE, "--repeat", "3", "--out", out);
-  expect(err).toMatch(/another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new folder/);
+  expect(err).toMatch(
+    /another machine or version \(memory \d+ GiB, not \d+ GiB\).*a new directory/,
+  );
   expect([exit, files()]).toEqual([64, before]);
 });
 
-test("another Node, commit or source file keeps rows apart; load and other files do not", () => {
+test("environments differ by Node, commit or source changes, but not by load or presets", () => {
   const then = { ...readResult(FINISHED).environment, node: "v1", gitCommit: "a", gitChanges: {} };
   const compare = (over: object) => compareEnvironments(then, { ...then, ...over });
   expect(compare({ node: "v2", gitCommit: "b" })).toEqual(["Node v1, not v2", "commit a, not b"]);
@@ -117,7 +123,7 @@ test("another Node, commit or source file keeps rows apart; load and other files
   expect(compare({ loadAverage: 99, gitChanges: { "bench/presets/a.yaml": "1" } })).toEqual([]);
 });
 
-test("a journal of an earlier release resumes, and the result says what is unknown", async () => {
+test("a journal of an earlier release resumes, with a warning about its rows", async () => {
   const out = makeLegacy(copyFinished());
   const { startedAt } = readResult(out);
   dropLastRun(out);
@@ -136,28 +142,28 @@ function withoutResult(out: string): string {
 
 test.each([
   ["the folder of the original", () => FINISHED],
-  ["a copy of it", copyFinished],
-  ["a copy of its journal", () => withoutResult(copyFinished())],
-  ["its journal of an earlier release", () => withoutResult(makeLegacy(copyFinished()))],
-])("a repeat does not take its rows from %s", async (_, prepare) => {
+  ["a copy of that folder", copyFinished],
+  ["a copy of the original's journal", () => withoutResult(copyFinished())],
+  ["the original's journal in an earlier format", () => withoutResult(makeLegacy(copyFinished()))],
+])("a rerun does not reuse the rows in %s", async (_, prepare) => {
   const out = prepare();
   const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];
   const { exit, err } = await fakeCli("run", FINISHED, "--out", out);
-  expect(err).toContain("a repeat measures every run anew: choose a new folder");
+  expect(err).toContain("a repeat must measure every run again; use a new directory");
   expect([exit, read(out, "runs.jsonl"), read(FINISHED, "result.json")]).toEqual([64, ...before]);
 });
 
-test("an interrupted repeat resumes its own rows", async () => {
+test("an interrupted rerun resumes from its own rows", async () => {
   const out = path.join(dir, "repeat");
   await fakeCli("run", FINISHED, "--out", out);
   dropLastRun(out);
   const { err } = await fakeCli("run", FINISHED, "--out", out);
-  expect(err).toContain("1 of them is done already");
+  expect(err).toContain("1 of them is already complete");
   expect(readResult(out)).toMatchObject({ repeats: getResultAddress(readResult(FINISHED)) });
   expect(readResult(out).sessions).toHaveLength(2);
 });
 
-test("a repeat in virtual time has the same rows, and is not taken for a copy", async () => {
+test("a rerun in virtual time has identical rows, but is not mistaken for a copy", async () => {
   const [file, first, again] = ["sim.yaml", "sim", "sim-again"].map((name) => path.join(dir, name));
   fs.writeFileSync(file!, `target: sim\n${WORKLOAD}`);
   await cli("run", file!, "--out", first!);
@@ -167,7 +173,7 @@ test("a repeat in virtual time has the same rows, and is not taken for a copy", 
   expect(fingerprintRows(readResult(makeLegacy(again!)))).toHaveLength(1);
 });
 
-test("the rows of other commands are dated too", async () => {
+test("the rows of `engines` also record when and where they were measured", async () => {
   const sizes = ["--records", "20", "--benchmarks", "fillseq", "--dir", dir, "--json"];
   const { rows } = parseResult((await cli("engines", "--engines", "memory", ...sizes)).out);
   expect(rows[0]).toMatchObject({ measuredAt: expect.any(String), measuredOn: expect.any(String) });

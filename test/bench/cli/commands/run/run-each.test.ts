@@ -11,9 +11,9 @@ import { fakeCli } from "../../run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-each-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("a claim that fails decides over an earlier one that is open, in one document", async () => {
+test("runEach prints one document, and a failed claim outranks an undecided one", async () => {
   const common = "engine: memory\nworkload: {name: workloada, records: 50, operations: 50}\n";
-  // One run in real time decides nothing, and one in virtual time does.
+  // A single run is inconclusive in real time, but conclusive in virtual time.
   const files = { open: "claims: opsPerSec > 1", wrong: "target: sim\nclaims: opsPerSec < 1" };
   for (const [name, own] of Object.entries(files)) {
     fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${own}\n`);

@@ -15,7 +15,7 @@ workload: {name: workloada, records: 5, operations: 300, value: 100}
 load: {clients: 8}
 `;
 
-test("histories of a run are kept, and judged by what the keyspace promises", async () => {
+test("--histories saves histories, and only the linearizable keyspace's passes", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-histories-"));
   try {
     fs.writeFileSync(path.join(dir, "e.yaml"), FILE);

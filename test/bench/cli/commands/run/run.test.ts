@@ -36,30 +36,30 @@ function fileOf(name: string, ...lines: string[]): string {
   return file;
 }
 
-test("--help has examples and every preset", async () => {
+test("--help shows examples and lists every preset", async () => {
   const { exit, out } = await cli("run", "--help", "--all");
   expect(exit).toBe(0);
   expect(out).toContain("$ ringbench run quorum --dry-run");
   expect(out).toContain(`Presets: ${PRESETS.join(", ")}.`);
 });
 
-test("--list has every preset, and published results, with their titles", async () => {
+test("--list shows the presets and published results with their titles", async () => {
   const { exit, out } = await cli("run", "--list");
   expect(exit).toBe(0);
   expect(out).toMatch(/^quorum +Quorums of three replicas$/m);
-  expect(out).toMatch(/^wisckey +Values apart from their keys$/m);
+  expect(out).toMatch(/^wisckey +Key-value separation$/m);
 });
 
-test.each(["coordinated-omission", "stale-reads"])("published: %s holds", async (name) => {
+test.each(["coordinated-omission", "stale-reads"])("the published %s holds", async (name) => {
   const out = path.join(dir, name);
   expect(await cli("run", name, "--out", out)).toMatchObject({ exit: 0 });
   fs.rmSync(out, { recursive: true });
 });
 
-const SUMMARY = /^\d+ runs: \d+ settings, each 2 times, interleaved; about /;
+const SUMMARY = /^\d+ runs: \d+ configurations, each 2 times, interleaved; about /;
 
-test.each(PRESETS)("preset %s has a plan, and gives it without running anything", async (name) => {
-  // As JSON, since the text comes after a trial of the engines.
+test.each(PRESETS)("a dry run of preset %s prints a plan and runs nothing", async (name) => {
+  // Uses --json, because the text output would first run each engine briefly.
   const words = ["run", name, "--dry-run", "--repeat", "2", "--out", dir];
   const { exit, out } = await cli(...words, "--json");
   expect(exit).toBe(0);
@@ -68,18 +68,18 @@ test.each(PRESETS)("preset %s has a plan, and gives it without running anything"
     "\n",
   );
   expect(text).toMatch(SUMMARY);
-  expect(text).not.toContain("left out");
+  expect(text).not.toContain("skipped");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
 });
 
-test("a long plan is printed after a trial of its engines, which leaves nothing", async () => {
+test("a dry run of a long plan times each engine briefly, and leaves no files", async () => {
   const ran = await inProcessCli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
   expect(ran).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
-  expect(ran.err).toContain("trying each engine briefly");
+  expect(ran.err).toContain("running each engine briefly");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
 });
 
-test("progress says which setting a run has, as far as its label does not", async () => {
+test("progress lines show the settings that the run's label does not include", async () => {
   const settings = "{name: workloada, records: 10, operations: 10, value: [100, 1KiB]}";
   const file = fileOf("values.yaml", "engine: [hashlog, 'null']", `workload: ${settings}`);
   const { err } = await fakeCli("run", file, "--out", path.join(dir, "values"));
@@ -92,7 +92,7 @@ test("progress says which setting a run has, as far as its label does not", asyn
   ]);
 });
 
-test("an experiment saved as UTF-16 is read, and has its title", async () => {
+test("an experiment file saved as UTF-16 is read with its title intact", async () => {
   const file = path.join(dir, "utf16.yaml");
   const text = "\ufefftitle: Café run\r\nengine: 'null'\r\nworkload: workloada\r\n";
   fs.writeFileSync(file, text, "utf16le");
@@ -110,53 +110,56 @@ test("--schema is a JSON Schema that explains the settings", async () => {
 });
 
 test.each([
-  [["run"], /run needs a file, or a preset: cassandra, compaction, /],
-  [["run", "quorun"], /no file and no preset "quorun"; the nearest is "quorum"/],
-  [["run", "xyz"], /no preset "xyz"; `ringbench run --list` lists them/],
-  [["run", "./none.yaml"], /cannot read \.\/none\.yaml: there is no such file/],
+  [["run"], /run requires a file, or one of the presets: cassandra, compaction, /],
+  [["run", "quorun"], /no file or preset named "quorun"; did you mean "quorum"\?/],
+  [["run", "xyz"], /no file or preset named "xyz"; run `ringbench run --list` to list/],
+  [["run", "./none.yaml"], /cannot read \.\/none\.yaml: no such file/],
   [["run", "quorum", "--repeat", "0"], /--repeat "0" must be at least 1/],
-])("%j is wrong usage", async (argv, line) => {
+])("%j is rejected with exit code 64", async (argv, line) => {
   const { exit, err } = await cli(...argv);
   expect(exit).toBe(64);
   expect(err).toMatch(line);
 });
 
-test("a mistake is told with file, line and column, an unknown engine too", async () => {
+test("an unknown setting or engine is reported with its file, line and column", async () => {
   const wrong = fileOf("wrong.yaml", "workload: workloada", "loda: {clients: 1}");
   const mistake = await cli("run", wrong, "--out", path.join(dir, "out"));
   expect(mistake.exit).toBe(64);
   expect(mistake.err).toBe(
-    `ringbench: ${wrong}:2:1: unknown setting "loda"; the nearest is "load"\n`,
+    `ringbench: ${wrong}:2:1: unknown setting "loda"; did you mean "load"?\n`,
   );
   const engine = fileOf("engine.yaml", "workload: workloada", "engine: [lsm, lvldb]");
   const unknown = await cli("run", engine, "--out", path.join(dir, "out"));
   expect(unknown.exit).toBe(64);
-  expect(unknown.err).toContain(`${engine}:2:15: no engine "lvldb"; there are hashlog, lsm`);
+  expect(unknown.err).toContain(`${engine}:2:15: unknown engine "lvldb"; use one of hashlog, lsm`);
   expect(fs.existsSync(path.join(dir, "out"))).toBe(false);
 });
 
-test("latencies that are not there are told with the experiment that names them", async () => {
+test("a missing latency file is reported with the experiment that refers to it", async () => {
   const cluster = "cluster: {latency: ./none.csv}";
   const file = fileOf("latency.yaml", "workload: workloada", "target: sim", cluster);
   const { exit, err } = await cli("run", file, "--dry-run");
   expect(exit).toBe(64);
   expect(err).toBe(
-    `ringbench: ${file}: cluster.latency: cannot read ./none.csv: there is no such file; ` +
-      "its path begins in the working directory\n",
+    `ringbench: ${file}: cluster.latency: cannot read ./none.csv: no such file; the path is ` +
+      "relative to the working directory\n",
   );
 });
 
 test.each([
-  ["store: {start: redis, writes: [async, quorum]}", /STORE_LEVEL: .* level of writes "quorum"/],
-  ["store: postgres", /STORE_ADDRESS: postgres is not the address of a store/],
-])("%s is refused before anything runs", async (store, message) => {
+  [
+    "store: {start: redis, writes: [async, quorum]}",
+    /STORE_LEVEL: unknown consistency level "quorum" for writes/,
+  ],
+  ["store: postgres", /STORE_ADDRESS: postgres is not a store address/],
+])("%s is rejected before anything runs", async (store, message) => {
   const out = path.join(dir, "refused");
   const ran = await cli("run", fileOf("store.yaml", "workload: workloada", store), "--out", out);
   expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(message) });
   expect(fs.existsSync(out)).toBe(false);
 });
 
-test("an experiment runs once; the same again only reports, and another is refused", async () => {
+test("a finished experiment is not rerun, and another one cannot use its folder", async () => {
   const file = fileOf(
     "small.yaml",
     "repeat: 2",
@@ -168,7 +171,7 @@ test("an experiment runs once; the same again only reports, and another is refus
   const out = path.join(dir, "small");
   const first = await cli("run", file, "--out", out, "--json");
   expect(first.exit).toBe(0);
-  expect(first.err).toContain("4 runs: 2 settings, each 2 times, interleaved");
+  expect(first.err).toContain("4 runs: 2 configurations, each 2 times, interleaved");
   const result = resultSchema.parse(JSON.parse(first.out));
   expect(result).toMatchObject({ kind: "experiment", title: "small", partial: false });
   expect(result.rows.map(({ run, target, factors }) => [run, target, factors])).toEqual([
@@ -185,12 +188,12 @@ test("an experiment runs once; the same again only reports, and another is refus
 
   const again = await fakeCli("run", file, "--out", out, "--json");
   expect(again.exit).toBe(0);
-  expect(again.err).toContain("each 2 times, interleaved\n4 of them are done already\n");
+  expect(again.err).toContain("each 2 times, interleaved\n4 of them are already complete\n");
   expect(JSON.parse(again.out).rows).toEqual(result.rows);
 
   const more = await fakeCli("run", file, "--out", out, "--repeat", "3");
   expect(more.err).toContain("each 3 times, interleaved");
-  expect(more.err).toContain("4 of them are done already\n");
+  expect(more.err).toContain("4 of them are already complete\n");
 
   const changed = fileOf(
     "other.yaml",
@@ -199,10 +202,10 @@ test("an experiment runs once; the same again only reports, and another is refus
   );
   const other = await fakeCli("run", changed, "--out", out);
   expect(other.exit).toBe(64);
-  expect(other.err).toContain("holds the runs of another experiment");
+  expect(other.err).toContain("contains the runs of another experiment");
 });
 
-test("a workload is what people have: no advice says to take another", async () => {
+test("recommendations are made per workload, and never suggest another workload", async () => {
   const file = fileOf(
     "skewed.yaml",
     JSON.stringify({
@@ -221,7 +224,7 @@ test("a workload is what people have: no advice says to take another", async () 
   );
   const { exit, out } = await cli("run", file, "--out", path.join(dir, "skewed"));
   expect(exit).toBe(0);
-  const advice = out.split("\n").filter((line) => line.includes(": of the settings "));
+  const advice = out.split("\n").filter((line) => line.includes("among the settings "));
   expect(advice.map((line) => line.split(": ")[0]).toSorted()).toEqual([
     "workloada · requestdistribution latest",
     "workloada · requestdistribution uniform",
@@ -229,7 +232,7 @@ test("a workload is what people have: no advice says to take another", async () 
   for (const line of advice) expect(line.split(": ")[1]).not.toContain("requestdistribution");
 });
 
-test("clusters are printed with their stale reads, and with advice", async () => {
+test("cluster results are printed with their stale reads and a recommendation", async () => {
   const file = fileOf(
     "far.yaml",
     JSON.stringify({
@@ -253,7 +256,7 @@ test("clusters are printed with their stale reads, and with advice", async () =>
   );
 });
 
-test("a run of lsm that waits for compactions has its model, or the reason why not", async () => {
+test("an lsm run that waits for compactions has a model estimate, unless skewed", async () => {
   const file = fileOf(
     "model.yaml",
     "engine: {name: lsm, compaction: [leveled, tiered], memtableBytes: 64KiB, compress: false}",

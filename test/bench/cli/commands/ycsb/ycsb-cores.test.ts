@@ -1,5 +1,5 @@
-// Goal: `ycsb run --cores` sends the same load from several generators, to an engine and to a
-// running cluster, and refuses by name what cannot be shared.
+// Tests that `ycsb run --cores` sends the same load from several generators, to an engine or a
+// running cluster, and names any option that cannot be used with several generators.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -27,7 +27,7 @@ afterAll(async () => {
 
 const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fieldlength=10"];
 
-test("a running cluster gets its load from several processes", async () => {
+test("a running cluster is loaded by several processes", async () => {
   const { address } = await up(path.join(dir, "cluster"), "--nodes", "1");
   const words = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
   expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
@@ -41,7 +41,7 @@ test("a running cluster gets its load from several processes", async () => {
   ]);
 });
 
-test("several numbers of cores: YCSB's text for each, and a row for each", async () => {
+test("each value of --cores gets its own YCSB summary and result row", async () => {
   const out = path.join(dir, "out");
   const words = ["--engine", "lsm", "--dir", path.join(dir, "lsm"), "--preset", "workloada"];
   expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
@@ -58,7 +58,7 @@ test("several numbers of cores: YCSB's text for each, and a row for each", async
   ]);
 });
 
-test("a failure with more cores leaves the figures of those before", async () => {
+test("a failure with more cores keeps the results for fewer cores", async () => {
   const mine = changedEngine(
     dir,
     "lonely",
@@ -72,7 +72,7 @@ test("a failure with more cores leaves the figures of those before", async () =>
   expect(ran.out.match(/^\[OVERALL\], Cores, \d/gm)).toEqual(["[OVERALL], Cores, 1"]);
 });
 
-test("an engine that fails for good leaves the figures before it", async () => {
+test("a permanent engine failure keeps the results measured up to that point", async () => {
   const failing = `{ open: async (options) => {
     const opened = await memoryModule.open(options);
     const put = opened.put.bind(opened);
@@ -92,9 +92,9 @@ test("an engine that fails for good leaves the figures before it", async () => {
 });
 
 test.each([
-  ["of its own properties", ["insertorder=ordered", "insertstart=100", "readproportion=0.2"]],
-  ["of uniform requests", ["requestdistribution=uniform", "ringbench.seed=7", "threadcount=3"]],
-])("another process makes the same workload, %s", (_, overrides) => {
+  ["with custom properties", ["insertorder=ordered", "insertstart=100", "readproportion=0.2"]],
+  ["with uniform requests", ["requestdistribution=uniform", "ringbench.seed=7", "threadcount=3"]],
+])("a worker process rebuilds the same workload, %s", (_, overrides) => {
   const resolved = resolveProperties([], ["recordcount=500", ...overrides]);
   const made = makeWorkload(toNamedWorkload(resolved)) as CoreWorkload;
   expect(made.settings).toEqual(resolved.core);
@@ -102,56 +102,66 @@ test.each([
 
 test.each([
   ["--engine lsm --dir DIR -threads 2 --cores 3", "add -threads 3"],
-  ["--engine lsm --dir DIR -threads 2 --cores 2 -s", "leave it out, or --cores"],
-  ["--engine lsm --dir DIR --nodes 3 -threads 2 --cores 2", "give --cluster"],
+  ["--engine lsm --dir DIR -threads 2 --cores 2 -s", "remove either -s or --cores"],
+  ["--engine lsm --dir DIR --nodes 3 -threads 2 --cores 2", "use --cluster"],
   ["--engine lsm --dir DIR -threads 2 --cores 1,3", "add -threads 3"],
   [
     "--engine lsm --dir DIR -threads 2 --cores 1,2 -p hdrhistogram.fileoutput=true",
-    "one value of --cores",
+    "a single value of --cores",
   ],
-  ["--cluster 127.0.0.1:1 -threads 2 --cores 3", "add -threads 3"],
-  ["--cluster 127.0.0.1:1 -threads 2 --cores 2 --watch", "--watch shows one process"],
+  ["--cluster ADDRESS -threads 2 --cores 3", "add -threads 3"],
+  ["--cluster ADDRESS -threads 2 --cores 2 --watch", "--watch shows one process"],
   [
-    "--cluster 127.0.0.1:1 -threads 2 --cores 2 -p fieldlengthdistribution=histogram",
-    "needs a file",
+    "--cluster ADDRESS -threads 2 --cores 2 -p fieldlengthdistribution=histogram",
+    "requires a file",
   ],
-])("ycsb run %s is refused before a store is opened", async (words, reason) => {
+])("ycsb run %s is rejected before a store is opened", async (words, reason) => {
   fs.writeFileSync(path.join(dir, "hist.txt"), "BlockSize\t10\n0\t1\n");
   const histogram = ["-p", `fieldlengthhistogram=${path.join(dir, "hist.txt")}`];
-  const given = words.replace("DIR", path.join(dir, "absent")).split(" ");
+  const address = `127.0.0.1:${await freePort()}`;
+  const given = words
+    .replace("ADDRESS", address)
+    .replace("DIR", path.join(dir, "absent"))
+    .split(" ");
   const ran = await cli("ycsb", "run", "--preset", "workloada", ...histogram, ...given);
   expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
 });
 
-test("ycsb run refuses an engine for one thread by name", async () => {
+test("ycsb run --cores rejects a single-threaded engine by name", async () => {
   const mine = engineForOneThread(dir);
   const words = ["--engine", mine, "--dir", path.join(dir, "mine"), "--preset", "workloada"];
   const ran = await cli("ycsb", "run", ...words, "-threads", "2", "--cores", "2");
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining("mine.mjs: one thread") });
+  expect(ran).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("mine.mjs: only one thread"),
+  });
 });
 
-test("a module of the user's own stays in this process", async () => {
+test("ycsb run --cores rejects a custom store module", async () => {
   const own = ["ycsb", "run", "--store", "./mine.ts#mine://here", "--preset", "workloada"];
   const ran = await cli(...own, "-threads", "2", "--cores", "2");
   expect(ran).toMatchObject({
     exit: 64,
-    err: expect.stringContaining("take no module of your own"),
+    err: expect.stringContaining("cannot load a custom store module"),
   });
 });
 
-describe.skipIf(!hasProgram(process.env, ["redis-server"]))("needs redis-server", () => {
-  afterAll(endServers);
+describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
+  "with a real Redis server (needs redis-server)",
+  () => {
+    afterAll(endServers);
 
-  test("a store gets its load from several processes", async () => {
-    const port = await freePort();
-    const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
-    await startServer("redis-server", ["--port", `${port}`, ...plain], port);
-    const words = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];
-    expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
-    const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2", "--json");
-    expect(ran, ran.err).toMatchObject({ exit: 0 });
-    const [row] = parseResult(ran.out).rows;
-    expect(row).toMatchObject({ engine: "redis", operations: 2000, errors: 0, cores: 2 });
-    expect(row!.generators).toHaveLength(2);
-  });
-});
+    test("a database is loaded by several processes", async () => {
+      const port = await freePort();
+      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
+      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const words = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];
+      expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
+      const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2", "--json");
+      expect(ran, ran.err).toMatchObject({ exit: 0 });
+      const [row] = parseResult(ran.out).rows;
+      expect(row).toMatchObject({ engine: "redis", operations: 2000, errors: 0, cores: 2 });
+      expect(row!.generators).toHaveLength(2);
+    });
+  },
+);

@@ -1,5 +1,5 @@
-// A load that meets a disk without room: it ends, whichever way the engine refuses, and what there
-// is is printed and written, labelled partial.
+// Tests a load that fills the disk. It must stop, however the engine reports the error, and its
+// results so far must be printed and saved as partial.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -35,7 +35,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
-  test.each([1, 4])("a load by %i clients ends with what there is", async (clients) => {
+  test.each([1, 4])("a load by %i clients stops, and reports partial results", async (clients) => {
     const out = path.join(dir, `${name}-${clients}`);
     const module = path.join(dir, `${name}.ts`);
     const copy = path.join(dir, `${name}-${clients}.ts`);
@@ -48,24 +48,25 @@ describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
     expect(said.out).toContain("[OVERALL], Partial, 1\n");
     expect(said.out).toMatch(/^\[INSERT\], Return=OK, [1-9]/m);
     const last = said.err.trimEnd().split("\n").at(-1)!;
-    expect(last).toMatch(/^ringbench: ENGINE_NO_SPACE: .*; free some space, .*start again/);
+    expect(last).toMatch(/^ringbench: ENGINE_NO_SPACE: .*; free some space, .*restart/);
     const result = resultSchema.parse(
       JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")),
     );
     const [row] = result.rows;
     expect(result.partial && row!.partial).toBe(true);
-    // The first that fails is the last that is sent, but for what the others have under way.
+    // No operation is sent after the first failure, so only those already in flight can also fail.
     expect(row!.errors).toBeGreaterThan(0);
     expect(row!.errors).toBeLessThanOrEqual(clients);
   });
 });
 
-// A thread of lsm is at work when the load ends: the process must wait for its end, and say why.
-test("a load of lsm on a real full disk, where mounting is permitted", () => {
+// An lsm background thread is still running when the load stops. The process must wait for that
+// thread, and then report the error.
+test("an lsm load stops cleanly on a real full disk, if mounting is permitted", () => {
   for (let time = 0; time < (process.env.RINGBENCH_NIGHTLY === "1" ? 4 : 1); time++) {
     const disk = mountedDisk(64 * 1024 * 1024);
     if (disk === undefined) {
-      process.stdout.write("not permitted to mount: a full disk was met in memory alone\n");
+      process.stdout.write("mounting is not permitted: only the in-memory full disk was tested\n");
       return;
     }
     try {

@@ -31,27 +31,30 @@ test.each([
   ["op", { READ: 7 }],
   ["intended", { READ: 93 }],
   ["both", { READ: 7, "Intended-READ": 93 }],
-])("%s: microseconds by the clock that was asked for, warm-up left out", (clock, maxima) => {
-  const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-hdr-"));
-  try {
-    const properties = [`measurement.interval=${clock}`, `hdrhistogram.output.path=${dir}/`];
-    const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], properties);
-    const intervals = [interval(0, true), interval(100, false), interval(200, false)];
-    const result = { rows: [{ intervals }], startedAt: new Date(1.7e12).toISOString() };
-    writeYcsbOutput({ out() {} }, result as unknown as Result, client, true);
-    const found: Record<string, number> = {};
-    for (const file of fs.readdirSync(dir)) {
-      const summary = summarizeLog(fs.readFileSync(path.join(dir, file), "utf8"));
-      expect(summary).toMatchObject({ intervals: 2, totalCount: 2, startTimeSeconds: 1.7e9 });
-      found[file.replace(/\.hdr$/, "")] = summary.max;
+])(
+  "measurement.interval=%s writes its latencies in microseconds, without warm-up",
+  (clock, maxima) => {
+    const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-hdr-"));
+    try {
+      const properties = [`measurement.interval=${clock}`, `hdrhistogram.output.path=${dir}/`];
+      const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], properties);
+      const intervals = [interval(0, true), interval(100, false), interval(200, false)];
+      const result = { rows: [{ intervals }], startedAt: new Date(1.7e12).toISOString() };
+      writeYcsbOutput({ out() {} }, result as unknown as Result, client, true);
+      const found: Record<string, number> = {};
+      for (const file of fs.readdirSync(dir)) {
+        const summary = summarizeLog(fs.readFileSync(path.join(dir, file), "utf8"));
+        expect(summary).toMatchObject({ intervals: 2, totalCount: 2, startTimeSeconds: 1.7e9 });
+        found[file.replace(/\.hdr$/, "")] = summary.max;
+      }
+      expect(found).toEqual(maxima);
+    } finally {
+      fs.rmSync(dir, { recursive: true });
     }
-    expect(found).toEqual(maxima);
-  } finally {
-    fs.rmSync(dir, { recursive: true });
-  }
-});
+  },
+);
 
-test("a result without rows leaves the export file of an earlier run", () => {
+test("a result without rows does not overwrite the export file of an earlier run", () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-export-"));
   try {
     const file = path.join(dir, "export.txt");

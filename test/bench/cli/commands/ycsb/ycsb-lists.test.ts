@@ -1,5 +1,5 @@
-// Goal: `ycsb run` runs once for each combination of the values that are listed, and says which run
-// a figure belongs to. What takes one value refuses several by name.
+// Tests that `ycsb run` runs once for each combination of listed values, and labels the results of
+// each run. A flag that accepts only one value rejects a list, and is named in the error.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -15,7 +15,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const SIZES = ["-p", "recordcount=100", "-p", "operationcount=200", "-p", "fieldlength=10"];
 const WORDS = ["--engine", "hashlog", "--dir", path.join(dir, "data"), "--preset", "workloadd"];
 
-test("a run for each combination, each on the store as a command of its own finds it", async () => {
+test("each combination runs on the store as the previous run left it", async () => {
   expect(await cli("ycsb", "load", ...WORDS, ...SIZES)).toMatchObject({ exit: 0 });
   const lists = ["-threads", "1,4", "--durability", "os,group", "--cache", "8MiB"];
   const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
@@ -36,14 +36,14 @@ test("a run for each combination, each on the store as a command of its own find
   expect(replacing).toEqual([false, true, true, true]);
 });
 
-test("the list that is given first changes most slowly", async () => {
+test("the first list on the command line varies most slowly", async () => {
   const lists = ["--cache", "8MiB,16MiB", "-threads", "1,4"];
   const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
   const { rows } = resultSchema.parse(JSON.parse(ran.out));
   expect(rows.map(({ concurrency }) => concurrency)).toEqual([1, 4, 1, 4]);
 });
 
-test("YCSB's text names what differs before the figures of each run", async () => {
+test("YCSB's text output names the varied settings before the results of each run", async () => {
   const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, "--think-time", "0ms,1ms");
   expect(ran, ran.err).toMatchObject({ exit: 0 });
   const heads = ran.out.match(/^\[OVERALL\], (ThinkMs, \d|Throughput)/gm);
@@ -53,22 +53,25 @@ test("YCSB's text names what differs before the figures of each run", async () =
 const THROUGHPUT = "[OVERALL], Throughput";
 
 test.each([
-  ["load -threads 1,4", "ycsb load takes one value of -threads"],
+  ["load -threads 1,4", "ycsb load accepts only one value of -threads"],
   ["run -threads 1,0", 'threadcount: "0"'],
-  ["run --memory 100MB,1GB", "it takes one value here"],
+  ["run --memory 100MB,1GB", "accepts only one value here"],
   [
     "run --think-time 0ms,1ms -p exporter=site.ycsb.measurements.exporter.JSONMeasurementsExporter",
-    "one value of --think-time",
+    "a single value of --think-time",
   ],
-  ["run --warmup 0,10 -p hdrhistogram.fileoutput=true", "one value of --warmup"],
-])("ycsb %s is refused before anything runs", async (words, reason) => {
+  ["run --warmup 0,10 -p hdrhistogram.fileoutput=true", "a single value of --warmup"],
+])("ycsb %s is rejected before anything runs", async (words, reason) => {
   const [phase, ...more] = words.split(" ");
   const ran = await cli("ycsb", phase!, ...WORDS, ...SIZES, ...more);
   expect(ran).toMatchObject({ exit: 64, out: "", err: expect.stringContaining(reason) });
 });
 
-test("a database that runs has one durability, and is not asked for several", async () => {
+test("a list of durabilities is rejected for a database that is already running", async () => {
   const store = ["--store", `redis://127.0.0.1:${await freePort()}`, "--preset", "workloadb"];
   const ran = await cli("ycsb", "run", ...store, "--durability", "os,group");
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining("--durability: a store") });
+  expect(ran).toMatchObject({
+    exit: 64,
+    err: expect.stringContaining("--durability has no effect on a running server"),
+  });
 });

@@ -1,4 +1,4 @@
-// Every property that is about the client or the report does what it says, from the command line.
+// Tests the YCSB properties that configure the client or its report, from the command line.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -35,8 +35,8 @@ function runNull(...properties: string[]) {
   return cli("ycsb", "run", ...store, ...words(...properties));
 }
 
-describe("what is reported", () => {
-  test("exporter: text, JSON objects one behind the other, or one array", async () => {
+describe("reporting properties", () => {
+  test("exporter selects text, one JSON object per line, or a JSON array", async () => {
     const prefix = "exporter=site.ycsb.measurements.exporter.";
     const text = await runNull(`${prefix}TextMeasurementsExporter`);
     expect(text.out).toContain("[READ], Operations, 400\n");
@@ -48,21 +48,21 @@ describe("what is reported", () => {
     expect(JSON.parse(array.out)).toContainEqual(operations);
   });
 
-  test("exportfile: the figures go there, and not to standard output", async () => {
-    const file = path.join(dir, "figures.txt");
+  test("exportfile redirects the results from standard output to a file", async () => {
+    const file = path.join(dir, "results.txt");
     const { exit, out } = await runNull(`exportfile=${file}`);
     expect(exit).toBe(0);
     expect(out).toBe("");
     expect(fs.readFileSync(file, "utf8")).toContain("[READ], Return=OK, 400\n");
   });
 
-  test("hdrhistogram.percentiles: those, in that order", async () => {
+  test("hdrhistogram.percentiles selects the percentiles and their order", async () => {
     const { out } = await runNull("hdrhistogram.percentiles=99.9,1,50");
     const found = [...out.matchAll(/\[READ\], ([\w.]+)PercentileLatency/g)].map(([, name]) => name);
     expect(found).toEqual(["99.9", "1st", "50th"]);
   });
 
-  test("measurement.interval=intended: response times under the plain names", async () => {
+  test("measurement.interval=intended prints response times without a prefix", async () => {
     const offer = ["target=2000", "threadcount=2"];
     const intended = await runNull("measurement.interval=intended", ...offer);
     expect(intended.out).toContain("[READ], Operations, 400\n");
@@ -75,29 +75,32 @@ describe("what is reported", () => {
     ["op", ["READ"]],
     ["intended", ["READ"]],
     ["both", ["Intended-READ", "READ"]],
-  ])("hdrhistogram.fileoutput, measurement.interval=%s", async (clock, names) => {
-    const files = ["hdrhistogram.fileoutput=true", `hdrhistogram.output.path=${dir}/run-`];
-    const { exit } = await runNull(...files, `measurement.interval=${clock}`, "target=4000");
-    expect(exit).toBe(0);
-    expect(fs.readdirSync(dir).sort()).toEqual(names.map((name) => `run-${name}.hdr`));
-    for (const name of names) {
-      const text = fs.readFileSync(path.join(dir, `run-${name}.hdr`), "utf8");
-      expect(text).toContain(`#[Logging for: ${name}]\n`);
-      expect(summarizeLog(text).totalCount).toBe(400);
-    }
-  });
+  ])(
+    "hdrhistogram.fileoutput writes the logs for measurement.interval=%s",
+    async (clock, names) => {
+      const files = ["hdrhistogram.fileoutput=true", `hdrhistogram.output.path=${dir}/run-`];
+      const { exit } = await runNull(...files, `measurement.interval=${clock}`, "target=4000");
+      expect(exit).toBe(0);
+      expect(fs.readdirSync(dir).sort()).toEqual(names.map((name) => `run-${name}.hdr`));
+      for (const name of names) {
+        const text = fs.readFileSync(path.join(dir, `run-${name}.hdr`), "utf8");
+        expect(text).toContain(`#[Logging for: ${name}]\n`);
+        expect(summarizeLog(text).totalCount).toBe(400);
+      }
+    },
+  );
 
-  test("without hdrhistogram.fileoutput there is no file", async () => {
+  test("no log is written without hdrhistogram.fileoutput", async () => {
     await runNull(`hdrhistogram.output.path=${dir}/run-`);
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
-  test("what YCSB's rules do unexpectedly is a warning", async () => {
+  test("a value that YCSB interprets in a surprising way causes a warning", async () => {
     const { err } = await runNull("insertorder=random");
-    expect(err).toMatch(/^ringbench: insertorder=random is neither hashed nor ordered: .*$/m);
+    expect(err).toMatch(/^ringbench: insertorder=random is neither hashed nor ordered; .*$/m);
   });
 
-  test("how far values compress is printed, and in the config of the report", async () => {
+  test("the compression ratio of the values is printed, and saved in the config", async () => {
     const out = path.join(dir, "report");
     const store = ["--engine", "null", "--preset", "workloada", "--out", out];
     const ratio = ["fieldlength=1000", "ringbench.compressionratio=0.3"];
@@ -117,8 +120,8 @@ describe("what is reported", () => {
   });
 });
 
-describe("failed inserts of a load", () => {
-  /** A memory engine whose puts fail, `times` times from the first on. */
+describe("failed inserts during a load", () => {
+  /** Writes a variant of the memory engine whose first `times` puts fail. */
   function flaky(times: number): string {
     const file = path.join(dir, `flaky-${times}.mjs`);
     const memory = path.resolve("engines/memory/memory.ts");
@@ -153,36 +156,38 @@ describe("failed inserts of a load", () => {
       .parse(JSON.parse(out))
       .rows[0]!.perOperation.find(({ operation }) => operation === "INSERT")!.returns;
 
-  test("are tried again as often as the limit says, after the pause", async () => {
+  test("are retried up to the retry limit, after the retry interval", async () => {
     const retry = "core_workload_insertion_retry_limit=2";
     const pause = "core_workload_insertion_retry_interval=1";
     const { exit, out, err } = await load(2, retry, pause);
     expect(insertsOf(out)).toEqual({ OK: 200, ERROR: 2 });
     // Each pause is at least 0.8 s.
     expect(resultSchema.parse(JSON.parse(out)).rows[0]!.elapsedNs).toBeGreaterThan(1.6e9);
-    expect(err).toContain("2 operations failed, first in flaky load: ENGINE_IO: the cable is");
+    expect(err).toContain(
+      "2 operations failed; first failure: flaky load: ENGINE_IO: the cable is",
+    );
     expect(exit).toBe(70);
   });
 
-  test("end the load when the tries are used up", async () => {
+  test("stop the load when no retries are left", async () => {
     const { exit, err } = await load(1);
     expect(exit).toBe(70);
     expect(err).toContain("ringbench: ENGINE_IO: the cable is loose; ");
   });
 
-  test("do not end it with core_workload_insertion_keep_going_on_error", async () => {
+  test("do not stop the load with core_workload_insertion_keep_going_on_error", async () => {
     const { out } = await load(3, "core_workload_insertion_keep_going_on_error=true");
     expect(insertsOf(out)).toEqual({ OK: 197, ERROR: 3 });
   });
 });
 
-test("intervals of the row add up to the row", async () => {
+test("the intervals of a row add up to its total number of operations", async () => {
   const { out } = await cli(
     ...["ycsb", "run", "--engine", "null", "--preset", "workloadb", "--json"],
     ...words("operationcount=300", "target=1000"),
   );
   const [row] = resultSchema.parse(JSON.parse(out)).rows;
-  // 300 ms: with intervals of 100 ms there is a line to draw.
+  // The run takes 300 ms, so it spans several intervals of 100 ms.
   expect(row!.intervals.length).toBeGreaterThanOrEqual(2);
   const counts = row!.intervals.flatMap(({ serviceHistograms }) =>
     Object.values(serviceHistograms ?? {}).map((text) => decodeBase64(text).totalCount),
@@ -190,18 +195,18 @@ test("intervals of the row add up to the row", async () => {
   expect(counts.reduce((sum, count) => sum + count, 0)).toBe(300);
 });
 
-describe("property files as YCSB's users have them", () => {
+describe("existing YCSB property files", () => {
   const load = (file: string, ...more: string[]) =>
     cli("ycsb", "load", "--engine", "null", "-P", file, ...more);
 
-  test("what YCSB's template measures: it runs, and says what is printed instead", async () => {
+  test("measurementtype=histogram from YCSB's template runs, with a note", async () => {
     const file = path.join(dir, "template");
     const lines = ["recordcount=10", "measurementtype=histogram", "histogram.buckets=1000"];
     fs.writeFileSync(file, lines.join("\n"));
     const { exit, out, err } = await load(file);
     expect(exit).toBe(0);
     expect(out).toContain("[INSERT], Return=OK, 10\n");
-    expect(err).toContain("measurementtype=histogram: percentiles of an HdrHistogram are printed");
+    expect(err).toContain("measurementtype=histogram: printing HdrHistogram percentiles");
   });
 
   test("a Java property file may be in latin1, as Java reads it", async () => {
@@ -210,15 +215,15 @@ describe("property files as YCSB's users have them", () => {
     expect((await load(file)).exit).toBe(0);
   });
 
-  test("all that is wrong is told at once, with the file that says it", async () => {
+  test("all errors are reported at once, with the file that contains them", async () => {
     const file = path.join(dir, "wrong");
     fs.writeFileSync(file, "recordcuont=1\ntable=mine\nfieldcount=0\ntarget=fast\n");
     const { exit, err } = await load(file, "-p", "target=slow", "-p", "table=usertable");
     expect(exit).toBe(64);
     expect(err).toBe(
-      'ringbench: property target: "slow" is no whole number; ' +
-        `${file}: unknown property "recordcuont"; the nearest is "recordcount"; ` +
-        'property fieldcount: "0" must be at least 1 and at most 65536\n',
+      `ringbench: property target: "slow" is not an integer; ${file}: unknown property ` +
+        '"recordcuont"; did you mean "recordcount"? property fieldcount: "0" must be at least ' +
+        "1 and at most 65536\n",
     );
   });
 });

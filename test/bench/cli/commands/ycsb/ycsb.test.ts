@@ -17,7 +17,7 @@ afterAll(() => {
 describe("ycsb", () => {
   const workload = ["-p", "recordcount=300", "-p", "fieldlength=10"];
 
-  test("load, then run by another call, prints YCSB's text", async () => {
+  test("load and a separate run both print YCSB's text format", async () => {
     const store = ["--engine", "hashlog", "--dir", path.join(dir, "store")];
     const load = await cli("ycsb", "load", ...store, "--preset", "workloada", ...workload);
     expect(load.exit).toBe(0);
@@ -35,7 +35,7 @@ describe("ycsb", () => {
   });
 
   test.each([[], ["--nodes", "1"]])(
-    "a second run that replaces inserts says so %j",
+    "a second run reports that it overwrote the inserts of the first: %j",
     async (...on) => {
       const store = ["--engine", "lsm", "--dir", path.join(dir, `twice-${on.length}`), ...on];
       const words = [...store, "--preset", "workloadd", ...workload, "-p", "operationcount=400"];
@@ -45,7 +45,7 @@ describe("ycsb", () => {
       const inserts = Number(/^\[INSERT\], Return=OK, (\d+)$/m.exec(first.out)![1]);
       const second = await cli("ycsb", "run", ...words);
       const told = expect.stringMatching(
-        /inserts replaced those of an earlier run: .* recordcount/,
+        /inserts overwrote those of an earlier run; .* recordcount/,
       );
       expect(second).toMatchObject({ exit: 0, err: told });
       const third = await cli("ycsb", "run", ...words, "-p", `recordcount=${300 + inserts}`);
@@ -55,7 +55,7 @@ describe("ycsb", () => {
 
   const vectors = process.env.RINGBENCH_VECTORS;
   test.skipIf(vectors === undefined)(
-    "A to F from YCSB's own files, unchanged, on lsm (needs RINGBENCH_VECTORS)",
+    "runs YCSB's unmodified workload files A to F on lsm (needs RINGBENCH_VECTORS)",
     async () => {
       for (const letter of "abcdef") {
         const file = path.join(vectors!, "ycsb", `workload${letter}`);
@@ -67,7 +67,7 @@ describe("ycsb", () => {
         const counts = [
           ...out.matchAll(/^\[(READ|UPDATE|INSERT|SCAN|READ-MODIFY-WRITE)\], Return=OK, (\d+)$/gm),
         ];
-        // Of a read-modify-write the read and the update are counted beside it.
+        // A read-modify-write is also counted as a read and as an update.
         const sum = counts.reduce(
           (all, [, kind, n]) => (kind === "UPDATE" && letter === "f" ? all : all + Number(n)),
           0,
@@ -78,7 +78,7 @@ describe("ycsb", () => {
     },
   );
 
-  test("another engine's folder: exit 70, the code and the file in one line", async () => {
+  test("exits with 70 on another engine's folder, with a one-line error naming it", async () => {
     const store = ["--engine", "memory", "--dir", path.join(dir, "store")];
     const { exit, err } = await cli("ycsb", "run", ...store, "--preset", "workloada", ...workload);
     expect(exit).toBe(70);
@@ -86,7 +86,7 @@ describe("ycsb", () => {
     expect(err).toContain(path.join(dir, "store"));
   });
 
-  test("a folder with nothing in it: exit 70, and nothing is created", async () => {
+  test("exits with 70 on a missing folder, and does not create it", async () => {
     const store = ["--engine", "hashlog", "--dir", path.join(dir, "absent")];
     const { exit, err } = await cli("ycsb", "run", ...store, "--preset", "workloada", ...workload);
     expect(exit).toBe(70);
@@ -94,7 +94,7 @@ describe("ycsb", () => {
     expect(fs.existsSync(path.join(dir, "absent"))).toBe(false);
   });
 
-  test("-target is a schedule: intended latencies, and status lines with -s", async () => {
+  test("-target paces the run and yields intended latencies; -s prints status lines", async () => {
     const store = ["--engine", "null", "--preset", "workloadc", ...workload];
     const rate = ["-p", "operationcount=1500", "-target", "1000", "-threads", "3"];
     const more = ["-s", "-l", "here", "-p", "status.interval=1", "-p", "measurement.interval=both"];
@@ -107,7 +107,7 @@ describe("ycsb", () => {
     expect(err).toMatch(/\[READ: Count=\d+, Max=\d+, Min=\d+, Avg=[\d.]+, 50=/);
   });
 
-  test("every setting of the load is in its row", async () => {
+  test("records every load setting in the result row", async () => {
     const small = ["--preset", "workloadc", "-p", "recordcount=10", "-p", "operationcount=10"];
     const load = ["-threads", "2", "--think-time", "1ms", "--wait-for-compactions"];
     const { out } = await cli("ycsb", "run", "--engine", "null", ...small, ...load, "--json");
@@ -115,7 +115,7 @@ describe("ycsb", () => {
     expect(JSON.parse(out).rows).toMatchObject([{ loop, waitForCompactions: true }]);
   });
 
-  test("maxexecutiontime ends a run without a number of operations", async () => {
+  test("maxexecutiontime ends a run that has no operation count", async () => {
     const store = ["--engine", "null", "--preset", "workloadc", "-p", "recordcount=100"];
     const time = ["-p", "operationcount=0", "-p", "maxexecutiontime=1"];
     const { exit, out } = await cli("ycsb", "run", ...store, ...time);
