@@ -39,7 +39,7 @@ export class WorkloadError extends Error {
   static of(errors: readonly WorkloadError[]): WorkloadError {
     const [first] = errors;
     if (errors.length === 1) return first!;
-    const message = errors.map((error) => error.message).join("; ");
+    const message = joinClauses(errors.map((error) => error.message));
     return Object.assign(new WorkloadError(first!.code, message, first!.property), { all: errors });
   }
 }
@@ -51,4 +51,12 @@ export function checkInteger(name: string, value: number, min: number, max: numb
     "WORKLOAD_VALUE",
     `${name} must be an integer from ${min} to ${max}, got ${value}`,
   );
+}
+
+/** Joins messages with semicolons. A message that ends with a question mark needs none. */
+export function joinClauses(messages: readonly string[]): string {
+  const last = messages.length - 1;
+  return messages
+    .map((text, i) => (i === last || text.endsWith("?") ? text : `${text};`))
+    .join(" ");
 }
