@@ -3,7 +3,7 @@ import path from "node:path";
 import { defineConfig } from "vitest/config";
 import { findPlatformProblem } from "./engines/storage/platform.ts";
 import { SkipReporter } from "./test/skips/reporter.ts";
-import { tempDirVariable } from "./test/support/temp-dir.ts";
+import { chooseTempDirVariable } from "./test/support/temp-dir.ts";
 import { TimedJsonReporter } from "./test/tiers/reporter.ts";
 import { SlowFirstSequencer } from "./test/tiers/sequencer.ts";
 import { selectFiles } from "./test/tiers/tiers.ts";
@@ -25,7 +25,7 @@ export default defineConfig(({ mode }) => ({
     // Many tests start the CLI as a child process, and the compile cache speeds up its startup.
     env: {
       NODE_COMPILE_CACHE: path.join(import.meta.dirname, "node_modules", ".node-cache"),
-      ...tempDirVariable(process.env),
+      ...chooseTempDirVariable(process.env),
     },
     ...selectFiles(mode, process.argv.slice(2)),
     sequence: { sequencer: SlowFirstSequencer },

@@ -24,7 +24,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RELEASES } from "./promises/releases.ts";
-import { olderNode } from "./skips/skips.ts";
+import { findOlderNode } from "./skips/skips.ts";
 import { installNpm, NPM_VERSIONS, readCommands } from "./support/npm-versions.ts";
 import { readText } from "./tidy/checkout.ts";
 
@@ -34,27 +34,27 @@ const PACKAGE = JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")) as 
   exports: Record<string, string | Record<string, string>>;
 };
 
-let room: string;
+let tempDir: string;
 let installed: string;
 
 /**
  * Returns an environment with this test's Node first on the PATH, and no inherited npm variables.
  */
-function environment(): NodeJS.ProcessEnv {
+function createTestEnvironment(): NodeJS.ProcessEnv {
   const path = `${dirname(process.execPath)}${delimiter}${process.env.PATH}`;
-  return { ...machineEnvironment(), PATH: path };
+  return { ...createUserEnvironment(), PATH: path };
 }
 
 /** Returns the environment of a user's shell, with the system's Node, which may be old. */
-function machineEnvironment(): NodeJS.ProcessEnv {
+function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
       !/^(npm_(lifecycle|package|command|execpath|node)|npm_config_local_prefix)/i.test(name) &&
       !/^(VITEST|NODE_OPTIONS|NODE_PATH|INIT_CWD|RINGBENCH_|NO_COLOR|FORCE_COLOR)/.test(name),
   );
   const folders = (process.env.PATH ?? "").split(delimiter);
-  const own = folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder));
-  return { ...Object.fromEntries(inherited), PATH: own.join(delimiter), NO_COLOR: "1" };
+  const systemFolders = folders.filter((folder) => !/node_modules|node-gyp-bin/.test(folder));
+  return { ...Object.fromEntries(inherited), PATH: systemFolders.join(delimiter), NO_COLOR: "1" };
 }
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -64,7 +64,7 @@ const whenNightly = describe.skipIf(!isNightly);
 function run(cwd: string, command: string, ...args: string[]): string {
   const { status, stdout, stderr, error } = spawnSync(command, args, {
     cwd,
-    env: environment(),
+    env: createTestEnvironment(),
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
     maxBuffer: 64 * 1024 * 1024,
@@ -73,8 +73,8 @@ function run(cwd: string, command: string, ...args: string[]): string {
   throw new Error(`${command} ${args.join(" ")}: ${error ?? status}\n${stdout}\n${stderr}`);
 }
 
-function ringbench(...args: string[]): string {
-  return run(room, join(room, "node_modules", ".bin", "ringbench"), ...args);
+function runRingbench(...args: string[]): string {
+  return run(tempDir, join(tempDir, "node_modules", ".bin", "ringbench"), ...args);
 }
 
 // Installing takes minutes on a busy machine. It is asynchronous so that this process keeps
@@ -85,8 +85,8 @@ const execute = promisify(execFile);
  * In a CommonJS subfolder, requires all exports, then compiles the example engine and runs the
  * conformance suite on it.
  */
-async function judgeCompiled(home: string): Promise<void> {
-  const project = join(home, "common");
+async function checkCommonJsProject(projectDir: string): Promise<void> {
+  const project = join(projectDir, "common");
   mkdirSync(join(project, "src"), { recursive: true });
   writeFileSync(join(project, "package.json"), '{ "type": "commonjs" }\n');
   const requires = Object.keys(PACKAGE.exports).map((entry) => {
@@ -96,44 +96,54 @@ async function judgeCompiled(home: string): Promise<void> {
   const { stdout } = await execute(process.execPath, ["all.js"], { cwd: project });
   expect(stdout).toBe("all\n");
 
-  const example = join(home, "node_modules", "ringbench", "docs", "examples", "tiny-engine.ts");
+  const example = join(
+    projectDir,
+    "node_modules",
+    "ringbench",
+    "docs",
+    "examples",
+    "tiny-engine.ts",
+  );
   cpSync(example, join(project, "src", "mine.ts"));
   const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(ROOT, "node_modules", "@types")];
   const folders = ["--rootDir", "src", "--outDir", "dist"];
-  const words = ["--module", "nodenext", ...types, ...folders, "src/mine.ts"];
-  await execute(process.execPath, [compiler, ...words], { cwd: project });
+  const compilerArgs = ["--module", "nodenext", ...types, ...folders, "src/mine.ts"];
+  await execute(process.execPath, [compiler, ...compilerArgs], { cwd: project });
   expect(readFileSync(join(project, "dist", "mine.js"), "utf8")).toContain("require(");
   const conform = ["conform", "dist/mine.js", "--filter", "basics", "--no-bench", "--json"];
-  const command = join(home, "node_modules", ".bin", "ringbench");
-  const judged = await execute(command, conform, { cwd: project, env: environment() });
-  expect(JSON.parse(judged.stdout)).toMatchObject({ failed: 0 });
+  const command = join(projectDir, "node_modules", ".bin", "ringbench");
+  const conformance = await execute(command, conform, {
+    cwd: project,
+    env: createTestEnvironment(),
+  });
+  expect(JSON.parse(conformance.stdout)).toMatchObject({ failed: 0 });
 }
 
 /** Compiles and runs the program and the test of docs/library.md. */
-async function runLibraryExamples(home: string): Promise<void> {
+async function runLibraryExamples(projectDir: string): Promise<void> {
   const blocks = [...readText("docs/library.md").matchAll(/```ts\n([\s\S]*?)```/g)];
   const [program, check] = blocks.map(([, code]) => {
     return code!.replace('"workloadb"', '{ name: "workloadb", records: 100, operations: 500 }');
   });
   const node = (...args: string[]) => {
-    return execute(process.execPath, args, { cwd: home, env: environment() });
+    return execute(process.execPath, args, { cwd: projectDir, env: createTestEnvironment() });
   };
   const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
   // The project does not have @types/node, so the declarations must not depend on it.
   const compile = () => node(compiler, "--strict", "--noEmit", "--module", "nodenext", "bench.mts");
-  writeFileSync(join(home, "bench.mts"), program!.replace("repeat", "repaet"));
+  writeFileSync(join(projectDir, "bench.mts"), program!.replace("repeat", "repaet"));
   await expect(compile()).rejects.toMatchObject({ stdout: expect.stringContaining("repaet") });
-  writeFileSync(join(home, "bench.mts"), program!);
+  writeFileSync(join(projectDir, "bench.mts"), program!);
   await compile();
   const { stdout, stderr } = await node("bench.mts");
   expect(stderr).toBe("");
   expect(stdout.match(/^(lsm|hashlog) \d/gm)).toHaveLength(6);
   expect(stdout).toMatch(/results\/[\w-]+\/report\.html\n$/);
 
-  symlinkSync(join(ROOT, "node_modules", "vitest"), join(home, "node_modules", "vitest"));
+  symlinkSync(join(ROOT, "node_modules", "vitest"), join(projectDir, "node_modules", "vitest"));
   const runTest = (limit: string) => {
-    writeFileSync(join(home, "limit.test.mts"), check!.replace("< 5 ms", `< ${limit}`));
+    writeFileSync(join(projectDir, "limit.test.mts"), check!.replace("< 5 ms", `< ${limit}`));
     return node(join(ROOT, "node_modules", "vitest", "vitest.mjs"), "run", "limit.test.mts");
   };
   await runTest("100000 s");
@@ -153,34 +163,34 @@ const README_COMMANDS = readCommands(readText("README.md"), "## In another proje
 const INSTALL_TIMEOUT_MS = 1_800_000;
 const README_ADDRESS = "git+file:///path/to/a/clone";
 
-/** Creates a project in `home`, and runs all but the last of the README's commands there. */
-async function installByReadme(source: string, home: string, env: NodeJS.ProcessEnv) {
-  mkdirSync(home);
+/** Creates a project in `projectDir`, and runs all but the last of the README's commands there. */
+async function installFromReadme(source: string, projectDir: string, env: NodeJS.ProcessEnv) {
+  mkdirSync(projectDir);
   let address = `"git+file://${ROOT}"`;
   if (source === "a tarball") {
-    await execute("npm", ["pack", "--pack-destination", home], { cwd: ROOT, env });
+    await execute("npm", ["pack", "--pack-destination", projectDir], { cwd: ROOT, env });
     address = `./ringbench-${PACKAGE.version}.tgz`;
   }
-  writeFileSync(join(home, "package.json"), '{ "private": true, "type": "module" }\n');
+  writeFileSync(join(projectDir, "package.json"), '{ "private": true, "type": "module" }\n');
   const script = README_COMMANDS.slice(0, -1).join("\n").replace(README_ADDRESS, address);
-  await execute("sh", ["-ec", script], { cwd: home, env });
+  await execute("sh", ["-ec", script], { cwd: projectDir, env });
   // Without the package, npx would fetch an unrelated one of that name from the registry.
-  expect(existsSync(join(home, "node_modules", ".bin", "ringbench"))).toBe(true);
+  expect(existsSync(join(projectDir, "node_modules", ".bin", "ringbench"))).toBe(true);
 }
 
 const whenInstalled = describe.skipIf(!isInstalled).each(INSTALLS);
 
 whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, source }) => {
   let dir = "";
-  let home = "";
+  let projectDir = "";
   let env: NodeJS.ProcessEnv = {};
-  const shell = (command: string) => execute("sh", ["-ec", command], { cwd: home, env });
+  const shell = (command: string) => execute("sh", ["-ec", command], { cwd: projectDir, env });
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "ringbench-install-"));
-    home = join(dir, "project");
-    env = await installNpm(npm, join(dir, "npm"), machineEnvironment());
-    await installByReadme(source, home, env);
+    projectDir = join(dir, "project");
+    env = await installNpm(npm, join(dir, "npm"), createUserEnvironment());
+    await installFromReadme(source, projectDir, env);
   }, INSTALL_TIMEOUT_MS);
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
@@ -193,22 +203,22 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     const size = "--seconds 12 --quorum-operations 200 --out report";
     const { stdout } = await shell(`${README_COMMANDS.at(-1)} ${size}`);
     expect(stdout).toContain("workloada");
-    const result = readFileSync(join(home, "report", "result.json"), "utf8");
+    const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
     const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
     // Seven engines, and clusters with several R and W.
     expect(new Set(rows.map(({ engine }) => engine)).size).toBeGreaterThan(7);
-    expect(existsSync(join(home, "report", "report.html"))).toBe(true);
+    expect(existsSync(join(projectDir, "report", "report.html"))).toBe(true);
   });
 
   test("help refers to docs pages that exist", async () => {
-    const command = join(home, "node_modules", ".bin", "ringbench");
+    const command = join(projectDir, "node_modules", ".bin", "ringbench");
     const { stdout } = await execute(command, ["gate", "--help"], {
-      cwd: home,
-      env: environment(),
+      cwd: projectDir,
+      env: createTestEnvironment(),
     });
     const [page = ""] = /\S+gate\.md/.exec(stdout) ?? [];
     expect(page).toBe("node_modules/ringbench/docs/gate.md");
-    expect(existsSync(join(home, page))).toBe(true);
+    expect(existsSync(join(projectDir, page))).toBe(true);
   });
 
   test.each(RELEASES)("every export of $commit can be imported", async ({ exports }) => {
@@ -216,24 +226,24 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
       const names = values.map((name) => `${name} as ${name}${i}`).join(", ");
       return `import { ${names} } from "ringbench${subpath.slice(1)}";`;
     });
-    writeFileSync(join(home, "imports.js"), `${lines.join("\n")}\nconsole.log("all");\n`);
-    const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: home });
+    writeFileSync(join(projectDir, "imports.js"), `${lines.join("\n")}\nconsole.log("all");\n`);
+    const { stdout } = await execute(process.execPath, ["imports.js"], { cwd: projectDir });
     expect(stdout).toBe("all\n");
   });
 
   test("a user engine that tsc compiles to CommonJS conforms", async () => {
-    await judgeCompiled(home);
+    await checkCommonJsProject(projectDir);
   });
 
-  test("the examples in docs/library.md compile and run", () => runLibraryExamples(home));
+  test("the examples in docs/library.md compile and run", () => runLibraryExamples(projectDir));
 
-  const old = olderNode(process.env);
-  test.skipIf(old === undefined)(
+  const oldNode = findOlderNode(process.env);
+  test.skipIf(oldNode === undefined)(
     "an older Node gets an error with the required version (needs an older Node)",
     async () => {
       const program = ["--input-type=module", "-e", 'import "ringbench";'];
-      const refused = execute(old!, program, { cwd: home });
-      await expect(refused).rejects.toThrow("ringbench requires Node 24 or newer, found ");
+      const importing = execute(oldNode!, program, { cwd: projectDir });
+      await expect(importing).rejects.toThrow("ringbench requires Node 24 or newer, found ");
     },
   );
 });
@@ -242,31 +252,31 @@ const EXAMPLES = ["c-engine.ts", "tiny-engine.ts", "tiny-policy.ts", "tiny-store
 
 beforeAll(() => {
   if (!isNightly) return;
-  room = mkdtempSync(join(tmpdir(), "ringbench-pack-"));
-  installed = join(room, "node_modules", "ringbench");
-  run(ROOT, "npm", "pack", "--silent", "--pack-destination", room);
-  const tarball = join(room, `ringbench-${PACKAGE.version}.tgz`);
-  writeFileSync(join(room, "package.json"), '{ "private": true, "type": "module" }\n');
-  const quick = ["--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"];
-  run(room, "npm", "install", "--prefix", room, ...quick, tarball);
-  for (const name of EXAMPLES) cpSync(join(ROOT, "docs", "examples", name), join(room, name));
+  tempDir = mkdtempSync(join(tmpdir(), "ringbench-pack-"));
+  installed = join(tempDir, "node_modules", "ringbench");
+  run(ROOT, "npm", "pack", "--silent", "--pack-destination", tempDir);
+  const tarball = join(tempDir, `ringbench-${PACKAGE.version}.tgz`);
+  writeFileSync(join(tempDir, "package.json"), '{ "private": true, "type": "module" }\n');
+  const installFlags = ["--no-audit", "--no-fund", "--prefer-offline", "--omit=optional"];
+  run(tempDir, "npm", "install", "--prefix", tempDir, ...installFlags, tarball);
+  for (const name of EXAMPLES) cpSync(join(ROOT, "docs", "examples", name), join(tempDir, name));
 });
 
 afterAll(() => {
   if (!isNightly) return;
-  rmSync(room, { recursive: true, force: true });
+  rmSync(tempDir, { recursive: true, force: true });
 });
 
 whenNightly("nightly: the tarball", () => {
   /** Lists the files of the installed package. */
-  function files(): string[] {
+  function listInstalledFiles(): string[] {
     return readdirSync(installed, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map((entry) => relative(installed, join(entry.parentPath, entry.name)));
   }
 
   test("contains only the package's code, licence and docs", () => {
-    const rest = files().filter(
+    const rest = listInstalledFiles().filter(
       (path) =>
         !/^dist\/(engines|cluster|workloads|bench|reports)\//.test(path) &&
         !/^(docs\/.*|engines\/\w+\/FORMAT)\.md$/.test(path),
@@ -276,13 +286,15 @@ whenNightly("nightly: the tarball", () => {
       ...["c-engine.c", ...EXAMPLES].map((name) => `docs/examples/${name}`),
       "package.json",
     ]);
-    const sources = files().filter((path) => /(?<!\.d)\.ts$|\.test\.|\bmicro\//.test(path));
+    const sources = listInstalledFiles().filter((path) =>
+      /(?<!\.d)\.ts$|\.test\.|\bmicro\//.test(path),
+    );
     expect(sources.sort()).toEqual(EXAMPLES.map((name) => `docs/examples/${name}`));
   });
 
   test("contains no paths of the build machine", () => {
     const machine = [ROOT, `${homedir()}/`];
-    for (const path of files()) {
+    for (const path of listInstalledFiles()) {
       const text = readFileSync(join(installed, path), "utf8");
       for (const found of machine) expect(text, path).not.toContain(found);
     }
@@ -297,7 +309,7 @@ whenNightly("nightly: the tarball", () => {
 
   test("installs without the optional native engines", () => {
     for (const name of ["classic-level", "lmdb", "@nxtedition/rocksdb"]) {
-      expect(existsSync(join(room, "node_modules", name)), name).toBe(false);
+      expect(existsSync(join(tempDir, "node_modules", name)), name).toBe(false);
     }
   });
 });
@@ -310,8 +322,8 @@ whenNightly("nightly: as a library", () => {
       const name = (engine: Engine): string => engine.name;
       console.log(name({ name: "x" } as Engine), typeof EngineError, typeof conformance);
     `;
-    writeFileSync(join(room, "use.ts"), program);
-    expect(run(room, process.execPath, "use.ts")).toBe("x function object\n");
+    writeFileSync(join(tempDir, "use.ts"), program);
+    expect(run(tempDir, process.execPath, "use.ts")).toBe("x function object\n");
 
     // The examples in the docs must also compile under the repository's strict settings.
     const project = {
@@ -320,11 +332,11 @@ whenNightly("nightly: as a library", () => {
       include: [],
       files: ["use.ts", ...EXAMPLES],
     };
-    writeFileSync(join(room, "tsconfig.json"), JSON.stringify(project));
+    writeFileSync(join(tempDir, "tsconfig.json"), JSON.stringify(project));
     const compiler = join(ROOT, "node_modules", "typescript", "bin", "tsc");
-    const check = () => run(room, process.execPath, compiler, "-p", room);
+    const check = () => run(tempDir, process.execPath, compiler, "-p", tempDir);
     check();
-    writeFileSync(join(room, "use.ts"), program.replace("engine.name", "engine.nickname"));
+    writeFileSync(join(tempDir, "use.ts"), program.replace("engine.name", "engine.nickname"));
     expect(check).toThrow("nickname");
   });
 });
@@ -335,14 +347,14 @@ whenNightly("nightly: the lsm engine", () => {
       import { loadEngine } from "ringbench";
       await loadEngine("lsm").catch(({ code, message }) => console.log(code, message));
     `;
-    writeFileSync(join(room, "absent.ts"), program);
-    const said = run(room, process.execPath, "absent.ts");
-    expect(said).toMatch(
+    writeFileSync(join(tempDir, "absent.ts"), program);
+    const output = run(tempDir, process.execPath, "absent.ts");
+    expect(output).toMatch(
       /^ENGINE_UNAVAILABLE cannot load engine lsm: .*--omit=optional\?\); .*\n$/,
     );
     // The remaining tests need lz4-napi's native binding for this machine, so install it now.
     const bindings = join("node_modules", "@antoniomuso");
-    cpSync(join(ROOT, bindings), join(room, bindings), { recursive: true });
+    cpSync(join(ROOT, bindings), join(tempDir, bindings), { recursive: true });
   });
 
   test("flushes and compacts on a worker thread from the installed package", () => {
@@ -362,25 +374,25 @@ whenNightly("nightly: the lsm engine", () => {
       await engine.close();
       console.log(workers, found, ended.includes("flush"), ended.includes("compaction"));
     `;
-    writeFileSync(join(room, "lsm.ts"), program);
-    expect(run(room, process.execPath, "lsm.ts")).toBe("1 5000 true true\n");
+    writeFileSync(join(tempDir, "lsm.ts"), program);
+    expect(run(tempDir, process.execPath, "lsm.ts")).toBe("1 5000 true true\n");
   });
 });
 
 whenNightly("nightly: a user-defined engine", () => {
   test("conforms when given by file name, and `verify` checks a store", () => {
     const filter = ["--filter", "basics", "--no-bench", "--json"];
-    const { passed, failed } = JSON.parse(ringbench("conform", "./tiny-engine.ts", ...filter));
+    const { passed, failed } = JSON.parse(runRingbench("conform", "./tiny-engine.ts", ...filter));
     expect({ failed }).toEqual({ failed: 0 });
     expect(passed).toBeGreaterThan(5);
-    expect(ringbench("verify", "lsm-data")).toMatch(/^clean$/m);
+    expect(runRingbench("verify", "lsm-data")).toMatch(/^clean$/m);
   });
 });
 
 whenNightly("nightly: a user-defined store", () => {
   test("conforms", () => {
-    const address = `./tiny-store.ts#files://${room}/records`;
-    expect(ringbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
+    const address = `./tiny-store.ts#files://${tempDir}/records`;
+    expect(runRingbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
   });
 });
 
@@ -393,8 +405,8 @@ whenNightly("nightly: the Level adapter", () => {
       console.log(await db.get("a"), await db.keys().all());
       await db.close();
     `;
-    writeFileSync(join(room, "level.ts"), program);
-    expect(run(room, process.execPath, "level.ts")).toBe("1 [ 'a' ]\n");
+    writeFileSync(join(tempDir, "level.ts"), program);
+    expect(run(tempDir, process.execPath, "level.ts")).toBe("1 [ 'a' ]\n");
   });
 });
 
@@ -412,21 +424,21 @@ whenNightly("nightly: the conformance suite", () => {
         console.log((await runConformanceCase(one, engine, options)).outcome);
       }
     `;
-    writeFileSync(join(room, "conform.ts"), program);
-    mkdirSync(join(room, "conformance"));
-    expect(run(room, process.execPath, "conform.ts")).toMatch(/^(passed\n)+$/);
+    writeFileSync(join(tempDir, "conform.ts"), program);
+    mkdirSync(join(tempDir, "conformance"));
+    expect(run(tempDir, process.execPath, "conform.ts")).toMatch(/^(passed\n)+$/);
   });
 });
 
 whenNightly("nightly: as a command", () => {
   test("--version prints the version of the package", () => {
-    expect(ringbench("--version").trim()).toBe(PACKAGE.version);
+    expect(runRingbench("--version").trim()).toBe(PACKAGE.version);
   });
 
   test("compares two engines", () => {
     const benchmarks = ["fillrandom", "readrandom"];
     const engines = ["hashlog", "memory"];
-    const output = ringbench(
+    const output = runRingbench(
       ...["engines", "--engines", engines.join(","), "--suite", "db_bench"],
       ...["--benchmarks", benchmarks.join(","), "--records", "2000", "--json"],
     );
@@ -442,11 +454,11 @@ whenNightly("nightly: as a command", () => {
 
   test("reports an absent native engine in one line, without a row", () => {
     const args = ["engines", "--engines", "lmdb", "--records", "10", "--json"];
-    const command = join(room, "node_modules", ".bin", "ringbench");
+    const command = join(tempDir, "node_modules", ".bin", "ringbench");
     const all = ["--suite", "db_bench", "--benchmarks", "fillrandom"];
     const { status, stdout, stderr } = spawnSync(command, [...args, ...all], {
-      cwd: room,
-      env: environment(),
+      cwd: tempDir,
+      env: createTestEnvironment(),
       encoding: "utf8",
     });
     expect(stderr).toContain("lmdb");

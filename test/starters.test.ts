@@ -14,10 +14,10 @@ import { readText } from "./tidy/checkout.ts";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
 
-let room: string;
+let tempDir: string;
 
 /** Returns the environment of a user's shell: the system's Node, and no test-runner variables. */
-function environment(): NodeJS.ProcessEnv {
+function createUserEnvironment(): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(
     ([name]) =>
       !/^npm_(lifecycle|package|command|execpath|node|config_local_prefix)/i.test(name) &&
@@ -33,7 +33,7 @@ function environment(): NodeJS.ProcessEnv {
 }
 
 /** Returns the standard output of a command; a failure has both streams and the exit code. */
-async function shell(cwd: string, command: string, env = environment()): Promise<string> {
+async function shell(cwd: string, command: string, env = createUserEnvironment()): Promise<string> {
   const options = { cwd, env };
   return (await promisify(execFile)("sh", ["-ec", command], options)).stdout;
 }
@@ -42,9 +42,9 @@ const COMMIT =
   "git add -A; git -c user.name=a -c user.email=a@example.org -c commit.gpgsign=false commit -qm a";
 const LOCK = "npm install --package-lock-only";
 
-function ringbenchNew(cwd: string, words: string): Promise<string> {
-  const bin = path.join(room, "node_modules", ".bin");
-  return shell(cwd, `"${process.execPath}" "${bin}/ringbench" new ${words}`);
+function runRingbenchNew(cwd: string, args: string): Promise<string> {
+  const bin = path.join(tempDir, "node_modules", ".bin");
+  return shell(cwd, `"${process.execPath}" "${bin}/ringbench" new ${args}`);
 }
 
 interface Step {
@@ -55,7 +55,7 @@ interface Step {
 /** Runs the commands of the only workflow in a fresh clone; returns the clone and the output. */
 async function runWorkflow(repository: string): Promise<{ clone: string; out: string }> {
   const clone = `${repository}-clone`;
-  await shell(room, `git clone -q "${repository}" "${clone}"`);
+  await shell(tempDir, `git clone -q "${repository}" "${clone}"`);
   const folder = path.join(clone, ".github", "workflows");
   const { jobs } = parse(fs.readFileSync(path.join(folder, fs.readdirSync(folder)[0]!), "utf8"));
   let out = "";
@@ -86,13 +86,13 @@ const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1
 const isInstalled = process.env.RINGBENCH_INSTALL === "1";
 
 /** Each test installs packages three times, concurrently with all other tests. */
-const LONG = { timeout: 1_800_000 };
+const LONG_TIMEOUT = { timeout: 1_800_000 };
 
-describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG, () => {
+describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG_TIMEOUT, () => {
   beforeAll(async () => {
-    room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
+    tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
     // Pack a copy, because other tests build in the checkout at the same time.
-    const copy = path.join(room, "sources");
+    const copy = path.join(tempDir, "sources");
     const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
     for (const file of listed.split("\0").filter((name) => name !== "")) {
       if (fs.existsSync(path.join(ROOT, file))) {
@@ -102,15 +102,15 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
     fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
     await shell(copy, "npm pack --pack-destination ..");
-    await shell(room, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
+    await shell(tempDir, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
     // The projects must not depend on the sources or on the tarball's original location.
-    await shell(room, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
+    await shell(tempDir, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
   });
-  afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+  afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
 
   test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
-    await ringbenchNew(room, "engine mine");
-    const dir = path.join(room, "mine");
+    await runRingbenchNew(tempDir, "engine mine");
+    const dir = path.join(tempDir, "mine");
     await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
     const { clone, out } = await runWorkflow(dir);
     expect(out).toMatch(/^pass +R6 /m);
@@ -119,8 +119,8 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     expect(await shell(clone, "git status --porcelain")).toBe("");
 
     // The CommonJS starter has the same dependencies, so reuse the installed ones.
-    await ringbenchNew(room, "engine common --type commonjs");
-    const common = path.join(room, "common");
+    await runRingbenchNew(tempDir, "engine common --type commonjs");
+    const common = path.join(tempDir, "common");
     fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
     expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
     expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
@@ -132,8 +132,8 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
     // Use a separate directory, or npx would find the ringbench installed for the other tests.
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
     try {
-      fs.cpSync(path.join(room, "packed"), dir, { recursive: true });
-      const env = await installNpm(npm, path.join(dir, "npm"), environment());
+      fs.cpSync(path.join(tempDir, "packed"), dir, { recursive: true });
+      const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
       const commands = readCommands(readText("docs/starting-a-project.md"), "# Starting a project");
       expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
       expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
@@ -144,20 +144,20 @@ describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", L
   });
 
   test.concurrent("the gate starter passes its CI and detects a slowdown", async ({ expect }) => {
-    const dir = path.join(room, "store");
+    const dir = path.join(tempDir, "store");
     fs.mkdirSync(dir);
     fs.writeFileSync(path.join(dir, "index.js"), STORE);
     await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
-    await ringbenchNew(dir, "gate .");
-    const home = path.join(dir, "perf-gate");
+    await runRingbenchNew(dir, "gate .");
+    const gateDir = path.join(dir, "perf-gate");
     edit(
-      path.join(home, "gated-engine.js"),
+      path.join(gateDir, "gated-engine.js"),
       ["// const { Store }", "const { Store }"],
       ["new Map()", "new Store()"],
     );
     const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
-    edit(path.join(home, "gate.sh"), ["fillrandom,readrandom", short]);
-    await shell(home, `${LOCK}; ${COMMIT}`);
+    edit(path.join(gateDir, "gate.sh"), ["fillrandom,readrandom", short]);
+    await shell(gateDir, `${LOCK}; ${COMMIT}`);
     // The commit that adds the gate has no baseline, so noise cannot make it fail.
     const { clone, out } = await runWorkflow(dir);
     expect(out).toMatch(/^new/m);

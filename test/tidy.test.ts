@@ -4,29 +4,29 @@
 
 import { describe, expect, test } from "vitest";
 import { checkSkipNames } from "./skips/skips.ts";
-import { entryFiles, readCheckout, readText } from "./tidy/checkout.ts";
+import { BANS, DEFAULT_EXPORT_FILES, TEST_ONLY_EXPORT_FILES } from "./tidy/bans.ts";
+import { findEntryFiles, readCheckout, readText } from "./tidy/checkout.ts";
 import { checkExports } from "./tidy/export-rules.ts";
-import { BANS, DEFAULT_EXPORT_HOMES, FOR_TESTS } from "./tidy/homes.ts";
-import { checkHost, HOST_HOMES } from "./tidy/host-rules.ts";
+import { checkHost, HOST_EXEMPTIONS } from "./tidy/host-rules.ts";
 import {
-  checkApart,
-  checkCircles,
   checkDirections,
-  checkFolderCircles,
+  checkFolderCycles,
+  checkImportCycles,
   checkOptional,
   checkPackages,
+  checkUnreachable,
   type Manifest,
 } from "./tidy/import-rules.ts";
 import { checkBans, checkSyntax } from "./tidy/name-rules.ts";
+import { parseSourceFiles } from "./tidy/parse-source-files.ts";
 import { listProblems, type Problem } from "./tidy/problem.ts";
-import { readFacts } from "./tidy/read-facts.ts";
 import { checkSizes } from "./tidy/size-rules.ts";
 import { checkCursorMovements, checkLineLength, checkText } from "./tidy/text-rules.ts";
 import { checkVocabulary, KEPT_NAMES } from "./tidy/vocabulary-rules.ts";
 
 const texts = readCheckout();
 const sources = new Map([...texts].filter(([path]) => path.endsWith(".ts")));
-const facts = readFacts(sources);
+const facts = parseSourceFiles(sources);
 const packageJson = readText("package.json");
 const manifest = JSON.parse(packageJson) as Manifest;
 
@@ -58,7 +58,7 @@ describe("the checkout is tidy", () => {
   });
 
   test("no enum, namespace, default export or export *", () => {
-    expectNone(checkSyntax(facts, DEFAULT_EXPORT_HOMES));
+    expectNone(checkSyntax(facts, DEFAULT_EXPORT_FILES));
   });
 
   test("no identifier or file name has a retired word", () => {
@@ -74,15 +74,15 @@ describe("the checkout is tidy", () => {
   });
 
   test("no import cycles", () => {
-    expectNone(checkCircles(facts));
-    expectNone(checkFolderCircles(facts));
+    expectNone(checkImportCycles(facts));
+    expectNone(checkFolderCycles(facts));
   });
 
   test("an agent cannot import the fault commands, which only the runner may run", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
     expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
     for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
-      expectNone(checkApart(facts, agent, "bench/faults/command.ts"));
+      expectNone(checkUnreachable(facts, agent, "bench/faults/command.ts"));
     }
   });
 
@@ -92,7 +92,7 @@ describe("the checkout is tidy", () => {
     const atStart = facts.map((file) => {
       return { ...file, imports: file.imports.filter(({ kind }) => kind !== "dynamic") };
     });
-    expectNone(checkApart(atStart, worker, schemas));
+    expectNone(checkUnreachable(atStart, worker, schemas));
   });
 
   test("only designated modules use clocks, randomness, I/O, processes and threads", () => {
@@ -100,12 +100,14 @@ describe("the checkout is tidy", () => {
   });
 
   test("the library does not print, exit, handle signals or modify its host process", () => {
-    expectNone(checkHost(facts, HOST_HOMES));
+    expectNone(checkHost(facts, HOST_EXEMPTIONS));
   });
 
   test("no dead exports and no dead files", () => {
-    const files = [...entryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
-    expectNone(checkExports(facts, { files, forTests: FOR_TESTS.map(({ path }) => path) }));
+    const files = [...findEntryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
+    expectNone(
+      checkExports(facts, { files, forTests: TEST_ONLY_EXPORT_FILES.map(({ path }) => path) }),
+    );
   });
 
   test("packages are declared where they are used, and used where they are declared", () => {

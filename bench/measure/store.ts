@@ -136,7 +136,7 @@ export abstract class StoreTarget implements Target {
   fatal: unknown;
   protected readonly workload: Workload;
   /** The optional features that the workload requires, such as compare-and-set. */
-  protected readonly wishes: WorkloadRequirements;
+  protected readonly requirements: WorkloadRequirements;
   protected readonly clock: Clock;
   /** Whether values are checked after reads. */
   protected readonly checks: boolean;
@@ -157,7 +157,7 @@ export abstract class StoreTarget implements Target {
    * @param checks whether to verify values; false for a store that keeps no data
    */
   constructor(parts: TargetOptions, checks: boolean, capabilities: StoreFeatures) {
-    this.wishes = checkWorkloadRequirements(parts.workload, capabilities);
+    this.requirements = checkWorkloadRequirements(parts.workload, capabilities);
     this.workload = parts.workload;
     this.clock = parts.clock;
     this.checks = checks && parts.workload.check !== undefined;

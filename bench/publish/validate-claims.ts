@@ -9,7 +9,7 @@ import { formatDigits } from "../../reports/text/format.ts";
 import { NO_METRIC, NOT_PREDICTED } from "../methods/claims/checker.ts";
 import { evaluateClaims, NO_PARTNER } from "../methods/claims/evaluate-claims.ts";
 import { evaluateStoredClaims } from "../methods/claims/reevaluate.ts";
-import { judgeByMethod1 } from "./method-1/claims.ts";
+import { evaluateByMethod1 } from "./method-1/claims.ts";
 
 /** Returns one message for each claim that the result's rows contradict. */
 export function findClaimContradictions({ claims = [], rows }: Result): string[] {
@@ -18,7 +18,7 @@ export function findClaimContradictions({ claims = [], rows }: Result): string[]
       return [`its claims were evaluated by a newer method (${method}): update ringbench`];
     }
     const reevaluated = evaluateStoredClaims(stored, rows, (given, cells) => {
-      if (method === 1) return judgeByMethod1(given, cells);
+      if (method === 1) return evaluateByMethod1(given, cells);
       return evaluateClaims(given, cells).map((claim) => [claim, ...(claim.cases ?? [])]);
     });
     return stored.flatMap((claim, i) => {

@@ -142,7 +142,7 @@ export class Journal {
   /**
    * Returns when and where a row was measured; undefined for a row written by an earlier release.
    */
-  originOf(row: Row): Origin | undefined {
+  findOrigin(row: Row): Origin | undefined {
     return this.#origins.get(row);
   }
 

@@ -51,7 +51,7 @@ function createForeignRunsError(out: string): UsageError {
 export function checkResume(resume: OpenJournal, { runs }: JournalPlan, original?: Result): void {
   const { out, journal, session } = resume;
   const done = journal.listRows();
-  const sessions = [...new Set(done.flatMap((row) => journal.originOf(row)?.session ?? []))];
+  const sessions = [...new Set(done.flatMap((row) => journal.findOrigin(row)?.session ?? []))];
   const unknown = done.filter((row) => journal.isOfEarlierRelease(row));
   if (original !== undefined) {
     const originalFingerprints = new Set(fingerprintRows(original));
@@ -93,7 +93,7 @@ export function computeRowProvenance(
   // written.
   const unsaved = { session: current, at: new Date(nowMs).toISOString() };
   const known = rows.filter((row) => !journal.isOfEarlierRelease(row));
-  const origins = known.map((row) => journal.originOf(row) ?? unsaved);
+  const origins = known.map((row) => journal.findOrigin(row) ?? unsaved);
   const bySession = [...Map.groupBy(origins, ({ session }) => session)].sort(([a], [b]) => {
     return Date.parse(a.startedAt) - Date.parse(b.startedAt);
   });

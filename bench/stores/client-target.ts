@@ -88,7 +88,7 @@ export class ClientTarget extends StoreTarget {
 
   start(client: number, operation: Operation): TargetResult {
     if (this.#failures.length > 0) return this.fail(client, operation, this.#failures[0]);
-    if (this.wishes.comparesAndSets) this.#startNs[client] = this.clock.now();
+    if (this.requirements.comparesAndSets) this.#startNs[client] = this.clock.now();
     switch (operation.kind) {
       case OperationKind.read:
         this.#read(client, operation);
@@ -209,7 +209,7 @@ export class ClientTarget extends StoreTarget {
     const value = this.#oracle?.beginWrite(client, keyNumber, key, given, seen) ?? given;
     this.#userBytes.written += key.length + (value === undefined ? 0 : value.length);
     const storeClient = selectForClient(this.#clients, client);
-    const { expireSeconds } = this.wishes;
+    const { expireSeconds } = this.requirements;
     if (value === undefined) this.pending = storeClient.delete(key, context);
     else if (expireSeconds === 0) this.pending = storeClient.put(key, value, context);
     else this.pending = storeClient.put(key, value, context, expireSeconds);
@@ -227,7 +227,7 @@ export class ClientTarget extends StoreTarget {
     const value = this.#oracle?.beginWrite(client, keyNumber, key, given, seen) ?? given;
     this.#userBytes.written += key.length + value.length;
     this.phases[client] = OperationStep.compareAndSet;
-    const { expireSeconds } = this.wishes;
+    const { expireSeconds } = this.requirements;
     const storeClient = selectForClient(this.#clients, client);
     this.pending =
       expireSeconds === 0
@@ -270,7 +270,11 @@ export class ClientTarget extends StoreTarget {
     if (field >= 0 && record === undefined && phase === OperationStep.readToMerge)
       return Outcome.notFound;
     const value = this.#buildValue(operation, phase, record);
-    if (this.wishes.comparesAndSets && value !== undefined && phase === OperationStep.readToMerge) {
+    if (
+      this.requirements.comparesAndSets &&
+      value !== undefined &&
+      phase === OperationStep.readToMerge
+    ) {
       return this.#compareAndSet(client, operation, value, read.values[0], seen);
     }
     this.phases[client] = OperationStep.writeMerged;

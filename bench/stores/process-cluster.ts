@@ -572,7 +572,7 @@ export function serveProvider(child: ChildProcess, dir: string): void {
   const serve = async (request: ProviderRequest): Promise<readonly RingNode[]> => {
     if (!("stop" in request)) {
       const onChild = (newChild: ChildProcess) => serveProvider(newChild, dir);
-      return addNodes(dir, request.start, request.wish, { onChild });
+      return addNodes(dir, request.start, request.placement, { onChild });
     }
     await removeNode(dir, request.stop);
     return [];

@@ -6,7 +6,7 @@ import type { RingNode } from "../../cluster/ring/ring.ts";
 
 /** Starts `start` nodes in the data centre and racks of `wish`, or stops the node `stop`. */
 export type ProviderRequest =
-  | { readonly id: number; readonly start: number; readonly wish: Wish }
+  | { readonly id: number; readonly start: number; readonly placement: Wish }
   | { readonly id: number; readonly stop: string };
 
 export interface ProviderReply {

@@ -170,7 +170,7 @@ export class Follower {
   /** Called when another node reports which epoch it uses. */
   heardOf(node: NodeId, epoch: number): void {
     const known = this.#current?.epoch ?? 0;
-    if (epoch < known) this.tell(node);
+    if (epoch < known) this.sendOwnership(node);
     if (epoch <= known || epoch < this.#reportedEpoch) return;
     const isHighest = epoch > this.#reportedEpoch;
     this.#reportedEpoch = epoch;
@@ -187,7 +187,7 @@ export class Follower {
   }
 
   /** Sends an ownership to a node; by default the current one. */
-  tell(node: NodeId, ownership = this.#current): void {
+  sendOwnership(node: NodeId, ownership = this.#current): void {
     if (ownership === undefined || node === this.#parts.runtime.nodeId) return;
     this.#parts.send(node, { kind: "tell", text: encodeOwnership(ownership) });
   }

@@ -187,7 +187,8 @@ export class Steward {
   }
 
   #broadcast(ownership: Ownership): void {
-    for (const member of listChangeMembers(ownership)) this.#parts.follower.tell(member, ownership);
+    for (const member of listChangeMembers(ownership))
+      this.#parts.follower.sendOwnership(member, ownership);
   }
 }
 

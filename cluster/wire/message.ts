@@ -196,7 +196,7 @@ export interface ReadAnswerMessage {
   readonly number: number;
   readonly status: Status;
   readonly isDigest: boolean;
-  /** `digestOf` (replication/replica.ts); 0 when nothing is stored. */
+  /** `getDigest` (replication/replica.ts); 0 when nothing is stored. */
   readonly digest: number;
   /** Undefined when nothing is stored, and in an answer with only a digest. */
   readonly versions: Uint8Array | undefined;

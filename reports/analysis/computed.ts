@@ -16,7 +16,7 @@ interface Computation {
   /** How the values are produced. Rows store this in their `engine` field. */
   readonly source: "computed" | "simulated";
   readonly title: string;
-  readonly figures: Readonly<Record<string, ComputedMetric>>;
+  readonly metrics: Readonly<Record<string, ComputedMetric>>;
 }
 
 const PLACEMENT = {
@@ -49,12 +49,12 @@ const STALENESS = {
 
 /** The computations by the name of their settings, which rows store in their `benchmark` field. */
 export const COMPUTATIONS = {
-  placement: { source: "computed", title: "Placement of keys on nodes", figures: PLACEMENT },
-  detection: { source: "simulated", title: "Failure detection", figures: DETECTION },
+  placement: { source: "computed", title: "Placement of keys on nodes", metrics: PLACEMENT },
+  detection: { source: "simulated", title: "Failure detection", metrics: DETECTION },
   staleness: {
     source: "computed",
     title: "Staleness predicted by the PBS model",
-    figures: STALENESS,
+    metrics: STALENESS,
   },
 } as const satisfies Readonly<Record<string, Computation>>;
 
@@ -72,7 +72,7 @@ const FORMATS: Readonly<Record<ComputedUnit, (value: number) => string>> = {
 
 /** Formats the computed values of a row, such as `spread 31.6 %, efficiency 72.1 %`. */
 export function formatComputedValues({ engine, benchmark, figures: metrics = {} }: Row): string {
-  const units = findComputation(engine, benchmark)?.figures;
+  const units = findComputation(engine, benchmark)?.metrics;
   return Object.entries(metrics)
     .map(([name, value]) => `${name} ${getFormatter(units?.[name])(value)}`)
     .join(", ");
@@ -104,7 +104,7 @@ export function createComputedTables({ rows }: Pick<Result, "rows">): ComputedTa
 
 function createTable(rows: readonly Row[]): ComputedTable {
   const [{ engine, benchmark }] = rows as [Row];
-  const { title = benchmark, figures: definitions = {} } = findComputation(engine, benchmark) ?? {};
+  const { title = benchmark, metrics: definitions = {} } = findComputation(engine, benchmark) ?? {};
   const settings = [...new Set(rows.flatMap(({ factors = {} }) => Object.keys(factors)))];
   const metrics = [...new Set(rows.flatMap(({ figures: metrics = {} }) => Object.keys(metrics)))];
   const groups = Map.groupBy(rows, ({ factors }) => JSON.stringify(factors));

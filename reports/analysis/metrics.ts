@@ -278,8 +278,8 @@ const OUTCOMES = [
   }),
 ];
 
-const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { figures }]) => {
-  return Object.entries(figures).map(([name, { unit }]) => {
+const COMPUTED = Object.entries(COMPUTATIONS).flatMap(([computedBy, { metrics }]) => {
+  return Object.entries(metrics).map(([name, { unit }]) => {
     const better = name === "efficiency" ? "higher" : "lower";
     const read = (row: Row) => row.figures?.[name];
     return define({ name, title: name, unit, better, kind: "outcome", read, computedBy });

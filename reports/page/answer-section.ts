@@ -71,7 +71,7 @@ interface EngineEntry {
   /** The value of the ranking metric; absent if it was not measured. */
   readonly value?: number | undefined;
   /** All metrics of the engine. */
-  readonly figures: ChoiceRow;
+  readonly metrics: ChoiceRow;
   /**
    * The engine's runs, and why they are not ranked. Absent for a stored choice, which has its own
    * marks.
@@ -193,11 +193,11 @@ function listChoiceEntries(choice: Choice): EngineEntry[] {
     return isRival ? "undecided" : undefined;
   };
   const entries = rows.map((row) => {
-    return { engine: row.engine, mark: chooseMark(row), value: row.opsPerSec, figures: row };
+    return { engine: row.engine, mark: chooseMark(row), value: row.opsPerSec, metrics: row };
   });
   if (harness === undefined) return entries;
   const { engine, opsPerSec: value } = harness;
-  return [...entries, { engine, isHarness: true, value, figures: harness }];
+  return [...entries, { engine, isHarness: true, value, metrics: harness }];
 }
 
 /** Returns the sets that share a store with another set, or the first set if none do. */
@@ -232,7 +232,7 @@ function verdictToWorkload(verdict: SetVerdict): Workload {
     const rates = set.open ? {} : { opsPerSec: value };
     const metrics = { ...buildChoiceRow(group), ...rates };
     const problem = findGroupProblem(group, verdict.metric);
-    return { engine: group.subject.name, mark, isHarness, value, figures: metrics, group, problem };
+    return { engine: group.subject.name, mark, isHarness, value, metrics, group, problem };
   });
   return { title: set.title, set, entries };
 }
@@ -263,7 +263,7 @@ const COLUMNS_MAX = 8;
 
 function renderWorkloadTable(workloads: readonly Workload[], subjects: readonly Subject[]): Markup {
   const engines = listEngines(workloads, subjects);
-  const metrics = workloads.flatMap(({ entries }) => entries.map((place) => place.figures));
+  const metrics = workloads.flatMap(({ entries }) => entries.map((place) => place.metrics));
   const names = engines.map((engine) => renderEngineName(engine, subjects, metrics));
   const titles = workloads.map(({ title, set }) => {
     if (set === undefined) return html`${title}`;
@@ -303,7 +303,7 @@ function renderRateCell(
   subjects: readonly Subject[],
 ): Markup {
   const found = entries.find((place) => place.engine === engine);
-  if (found?.figures.failure !== undefined) return html`<td>failed</td>`;
+  if (found?.metrics.failure !== undefined) return html`<td>failed</td>`;
   if (found?.value === undefined) return html`<td>${ABSENT}</td>`;
   const text = set?.open ? formatNanoseconds(found.value) : formatRate(found.value);
   const subject = findSubject(engine, subjects);
@@ -364,7 +364,7 @@ function createRankingChart(
   subjects: readonly Subject[],
 ): BarChart | undefined {
   const stores = entries.filter(({ isHarness }) => isHarness !== true);
-  const metrics = stores.map(({ figures: metrics }) => metrics);
+  const metrics = stores.map(({ metrics }) => metrics);
   const bars = stores.flatMap(({ engine, value, problem }): Bar[] => {
     if (value === undefined) return [];
     const subject = findSubject(engine, subjects);
@@ -402,7 +402,7 @@ function renderKeyMetrics(
   subjects: readonly Subject[],
   bars: BarChart | undefined,
 ): Markup {
-  const rows = workload.entries.map(({ figures: metrics }) => metrics);
+  const rows = workload.entries.map(({ metrics }) => metrics);
   const [first, ...others] = listChoiceColumns(rows);
   const required = others.filter((metric) => hasRequirementOnColumn(metric, rows));
   const columns = [...(first ? [first] : []), ...required];
@@ -416,7 +416,7 @@ ${metricTable}</div>`;
 }
 
 function renderOtherMetrics(workload: Workload, subjects: readonly Subject[]): Markup | undefined {
-  const rows = workload.entries.map(({ figures: metrics }) => metrics);
+  const rows = workload.entries.map(({ metrics }) => metrics);
   const others = listChoiceColumns(rows)
     .slice(1)
     .filter((metric) => !hasRequirementOnColumn(metric, rows));
@@ -429,13 +429,13 @@ function renderMetricTable(
   shown: readonly ChoiceColumn[],
   checked: readonly Metric[],
 ): Markup {
-  const all = entries.map(({ figures: metrics }) => metrics);
+  const all = entries.map(({ metrics }) => metrics);
   const head = shown.map(({ title: [first, ...more] }) => {
     return html`<th class="n">${first}${more.map((line) => html`<br>${line}`)}</th>`;
   });
   const rows = entries.map((place) => {
     const cells = shown.map(({ read, format }) => {
-      const value = read(place.figures);
+      const value = read(place.metrics);
       return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
     });
     const engineName = renderEngineName(place.engine, subjects, all);

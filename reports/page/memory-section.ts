@@ -66,7 +66,7 @@ function createMemoryChart(
     title: `By memory limit${title}`,
     setting: "memoryBytes",
     initial: 0,
-    figures: [
+    metrics: [
       { name: "Operations per second", unit: "rate" },
       { name: "Device reads per operation", unit: "bytes" },
     ],
@@ -78,7 +78,7 @@ function createMemoryChart(
         .map(({ memoryBytes, opsPerSec, deviceBytesRead }) => {
           return {
             x: memoryBytes,
-            figures: [toSingleRunSpread(opsPerSec), toSingleRunSpread(deviceBytesRead)],
+            metrics: [toSingleRunSpread(opsPerSec), toSingleRunSpread(deviceBytesRead)],
           };
         }),
     })),

@@ -25,7 +25,7 @@ export function createWriteAmplificationChart(set: ComparisonSet): LineChart | u
     id: "written",
     title: "Write amplification over time",
     y: "times",
-    figures: [
+    counters: [
       ["bytesWritten", "total", "solid"],
       ...purposes.map((name, i) => {
         return [name, name.slice(BYTES_WRITTEN_PREFIX.length), dashes[i % dashes.length]!] as const;
@@ -54,7 +54,7 @@ export function createReadAmplificationChart(set: ComparisonSet): LineChart | un
     id: "read",
     title: "Read and space amplification over time",
     y: "times",
-    figures: [
+    metrics: [
       { name: "read", dash: "solid", points: computeReadPoints },
       { name: "space", dash: "dashed", points: computeSpacePoints },
     ],
@@ -81,7 +81,7 @@ export function createEngineStatsChart(set: ComparisonSet): LineChart | undefine
     id: "own",
     title: "Engine-specific statistics over time",
     y: "count",
-    figures: specific.map((name) => ({
+    metrics: specific.map((name) => ({
       name,
       dash: "solid",
       points: (row) => getSamplePoints(row, name),
@@ -95,7 +95,7 @@ export function createCpuChart(set: ComparisonSet): LineChart | undefined {
     id: "processor",
     title: "Busy CPU cores over time",
     y: "times",
-    figures: [["cpuNs", "busy", "solid"]],
+    counters: [["cpuNs", "busy", "solid"]],
     size: 1e9,
   });
 }
@@ -105,7 +105,7 @@ export function createDeviceIoChart(set: ComparisonSet): LineChart | undefined {
     id: "device",
     title: "Device I/O over time, bytes per second",
     y: "bytes",
-    figures: [
+    counters: [
       ["deviceBytesWritten", "written", "solid"],
       ["deviceBytesRead", "read", "dashed"],
     ],
@@ -114,7 +114,7 @@ export function createDeviceIoChart(set: ComparisonSet): LineChart | undefined {
 
 interface CounterChartPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
   /** The counters to plot, each as statistic name, label and dash style. */
-  readonly figures: readonly (readonly [string, string, ChartSeries["dash"]])[];
+  readonly counters: readonly (readonly [string, string, ChartSeries["dash"]])[];
   /** The counter whose increase is the denominator. Defaults to the elapsed seconds. */
   readonly per?: string;
   /** Constant divisor that converts the counters to the chart's unit. Default: 1. */
@@ -123,11 +123,11 @@ interface CounterChartPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
 
 /** Charts the increase of counters between samples. Returns undefined if no engine has them. */
 function createCounterChart(set: ComparisonSet, plan: CounterChartPlan): LineChart | undefined {
-  const { figures: counters, per, size = 1, ...chart } = plan;
+  const { counters, per, size = 1, ...chart } = plan;
   const metrics = counters.map(([field, name, dash]) => {
     return { name, dash, points: (row: Row) => computeIncreasePoints(row, field, per, size) };
   });
-  return createStoreTimeChart(set, { ...chart, figures: metrics });
+  return createStoreTimeChart(set, { ...chart, metrics });
 }
 
 /**
@@ -135,7 +135,7 @@ function createCounterChart(set: ComparisonSet, plan: CounterChartPlan): LineCha
  */
 function createStoreTimeChart(
   set: ComparisonSet,
-  { figures: metrics, ...chart }: Pick<TimeChartPlan, "id" | "title" | "y" | "figures">,
+  { metrics, ...chart }: Pick<TimeChartPlan, "id" | "title" | "y" | "metrics">,
 ): LineChart | undefined {
   const rows = set.groups.flatMap((group) => group.rows);
   const reported = metrics.filter(({ points }) =>
@@ -145,7 +145,7 @@ function createStoreTimeChart(
   return createTimeChart(stores, {
     ...chart,
     yLog: false,
-    figures: reported,
+    metrics: reported,
     offered: false,
     events: true,
   });
@@ -186,7 +186,7 @@ export function createSizeChart(set: ComparisonSet): LineChart | undefined {
       title: "Disk usage, memory and compaction debt over time",
       y: "bytes",
       yLog: false,
-      figures: metrics.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),
+      metrics: metrics.filter(({ points }) => rows.some((row) => points(row).points.length > 0)),
       offered: false,
       events: true,
     },

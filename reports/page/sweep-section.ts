@@ -53,14 +53,14 @@ export function renderSweepSection(
       id: `sweep-${index + 1}`,
       title,
       setting,
-      figures: metrics.map(getChartLabel),
+      metrics: metrics.map(getChartLabel),
       // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
       initial: Math.max(0, metrics.indexOf(first)),
       lines: lines.map(({ points, ...line }) => ({
         ...line,
         points: points.map((point) => ({
           x: point.x,
-          figures: metrics.map((metric) => summarizeForChart(point.rows, metric)),
+          metrics: metrics.map((metric) => summarizeForChart(point.rows, metric)),
           problems: metrics.map((metric) => findGroupProblem(point, metric)),
         })),
       })),
@@ -80,7 +80,7 @@ interface SweepData {
   readonly title: string;
   readonly setting: string;
   /** The metrics that the reader can select. */
-  readonly figures: readonly { readonly name: string; readonly unit: ChartUnit }[];
+  readonly metrics: readonly { readonly name: string; readonly unit: ChartUnit }[];
   /** Index of the metric that is shown initially. */
   readonly initial: number;
   readonly lines: readonly {
@@ -90,7 +90,7 @@ interface SweepData {
     readonly points: readonly {
       readonly x: number;
       /** The values by metric index; undefined where the line has a gap. */
-      readonly figures: readonly (Spread | undefined)[];
+      readonly metrics: readonly (Spread | undefined)[];
       /** The problems by metric index; undefined for a usable value. */
       readonly problems?: readonly (ChartProblem | undefined)[];
     }[];
@@ -102,7 +102,7 @@ export function createSweepChart({
   id,
   title,
   setting,
-  figures: metrics,
+  metrics,
   initial,
   lines,
 }: SweepData): LineChart {
@@ -110,7 +110,7 @@ export function createSweepChart({
   ticks.sort((a, b) => a - b);
   const series = metrics.flatMap((_, metricIndex) => {
     return lines.map(({ points, ...line }, i): ChartSeries => {
-      const spreads = points.map((point) => point.figures[metricIndex]);
+      const spreads = points.map((point) => point.metrics[metricIndex]);
       const gapsAt = spreads.flatMap((values, index) => (values === undefined ? [index] : []));
       const problems = points.flatMap((point, index) => {
         const problem = point.problems?.[metricIndex];

@@ -43,7 +43,7 @@ export function createThroughputChart(set: ComparisonSet): LineChart | undefined
       title: "Throughput over time",
       y: "rate",
       yLog: false,
-      figures: [
+      metrics: [
         { name: "ops/s", dash: "solid", points: (row) => computeIntervalPoints(row, read) },
       ],
       offered: true,
@@ -67,7 +67,7 @@ export function createSuccessRateChart(set: ComparisonSet): LineChart | undefine
     title: "Success rate over time",
     y: "percent",
     yLog: false,
-    figures: [{ name: "succeeded", dash: "solid", points: (row) => computePoints(row, read) }],
+    metrics: [{ name: "succeeded", dash: "solid", points: (row) => computePoints(row, read) }],
     offered: false,
     events: true,
   });
@@ -89,7 +89,7 @@ export function createLatencyChart(set: ComparisonSet, floorNs: number): LineCha
     title: "Latency over time",
     y: "nanoseconds",
     yLog: true,
-    figures: [
+    metrics: [
       createLatencyMetric("p99", "solid", (latency) => latency.p99),
       createLatencyMetric("p50", "dotted", (latency) => latency.p50),
       createLatencyMetric("max", "dashed", (latency) => latency.max),
@@ -121,7 +121,7 @@ export interface TimeChartPlan {
   readonly y: LineChart["y"];
   readonly yLog: boolean;
   /** The metrics to plot, each as one line per store. */
-  readonly figures: readonly TimeMetric[];
+  readonly metrics: readonly TimeMetric[];
   /** Whether to draw the offered rate of an open loop as well. */
   readonly offered: boolean;
   /** Whether to draw events under the lines. */
@@ -134,8 +134,8 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
   const drawn = new Map<Row, number[]>();
   for (const group of set.groups) {
     for (const row of group.rows) {
-      const indices = plan.figures.map((metric) => {
-        const line = createTimeSeries(group, row, metric, plan.figures.length > 1);
+      const indices = plan.metrics.map((metric) => {
+        const line = createTimeSeries(group, row, metric, plan.metrics.length > 1);
         return line === undefined ? -1 : series.push(line) - 1;
       });
       drawn.set(row, indices);
@@ -145,7 +145,7 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
   const runs = [...new Set(set.groups.flatMap((g) => g.rows.map((row) => row.run)))];
   runs.sort((a, b) => a - b);
   const runChoice = runs.length > 1 ? createRunChoice(runs) : undefined;
-  const metricChoice = plan.figures.length > 1 ? createMetricChoice(plan, set) : undefined;
+  const metricChoice = plan.metrics.length > 1 ? createMetricChoice(plan, set) : undefined;
   const choices = [runChoice, metricChoice].filter((choice) => choice !== undefined);
   const offered = plan.offered ? createOfferedLoadSeries(set, series) : undefined;
   const extra = offered === undefined ? [] : [series.push(offered) - 1];
@@ -173,7 +173,7 @@ function createRunChoice(runs: readonly number[]): ChartChoice {
 
 /** The first option shows all metrics together, which is readable for at most two stores. */
 function createMetricChoice(plan: TimeChartPlan, set: ComparisonSet): ChartChoice {
-  const names = plan.figures.map((metric) => metric.name);
+  const names = plan.metrics.map((metric) => metric.name);
   const initial = set.groups.length <= 2 ? 0 : 1;
   return { name: "Metric", options: [`all: ${names.join(", ")}`, ...names], initial };
 }

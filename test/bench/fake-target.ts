@@ -26,9 +26,9 @@ export class FakeTarget implements Target {
   }
 
   start(client: number, operation: Operation): TargetResult {
-    const answer = this.#behaviour(client, operation);
-    if (typeof answer === "number") return answer;
-    this.pending = answer;
+    const result = this.#behaviour(client, operation);
+    if (typeof result === "number") return result;
+    this.pending = result;
     return PENDING;
   }
 
@@ -59,6 +59,6 @@ class CountingClient implements WorkloadClient {
   }
 }
 
-export function countingClients(count: number): CountingClient[] {
+export function createCountingClients(count: number): CountingClient[] {
   return Array.from({ length: count }, () => new CountingClient());
 }

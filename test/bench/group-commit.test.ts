@@ -32,14 +32,14 @@ afterEach(() => {
  * Creates a workload of 25 % reads of the latest records and 75 % inserts, whose values are derived
  * from their keys.
  */
-function integrityWorkload(records: number): CoreWorkload {
+function createIntegrityWorkload(records: number): CoreWorkload {
   const sizes = [`recordcount=${records}`, `operationcount=${OPERATIONS}`, "fieldlength=10"];
   const preset = toPresetOverrides(findPreset("workloadd"));
   const mix = ["readproportion=0.25", "insertproportion=0.75", "dataintegrity=true"];
   return new CoreWorkload(resolveProperties([], [...preset, ...sizes, ...mix]), { name: "d" });
 }
 
-function drive(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
+function runWorkloadPhase(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
   return runPhase({
     engine,
     workload,
@@ -57,8 +57,8 @@ function drive(engine: Engine, workload: CoreWorkload, phase: "load" | "run") {
 }
 
 /** Counts how many of the first `count` records are in the store with the correct value. */
-async function intactRecords(store: string, count: number) {
-  const workload = integrityWorkload(count);
+async function countIntactRecords(store: string, count: number) {
+  const workload = createIntegrityWorkload(count);
   const engine = await openEngine("hashlog", { dir: store, errorIfMissing: true });
   let intact = 0;
   const operation = {
@@ -83,13 +83,13 @@ describe.each([
   // The call that writers share: fdatasync at `group`, and write at `os`, where nothing is synced.
   ["group", "syncs"],
   ["os", "writes"],
-] as const)("hashlog at %s, 64 clients", (durability: Durability, shared) => {
+] as const)("hashlog at %s, 64 clients", (durability: Durability, sharedCall) => {
   test("acknowledged writes are in the files, and share system calls", async () => {
     const store = path.join(dir, "store");
     const options = { dir: store, durability, writeGrouping: "tick" } as const;
     const engine = await openEngine("hashlog", options);
-    const workload = integrityWorkload(RECORDS);
-    const load = await drive(engine, workload, "load");
+    const workload = createIntegrityWorkload(RECORDS);
+    const load = await runWorkloadPhase(engine, workload, "load");
     expect(load.errors).toBe(0);
     expect(load.perOperation.map(({ operation, returns }) => [operation, returns])).toEqual([
       ["INSERT", { OK: RECORDS }],
@@ -97,26 +97,28 @@ describe.each([
     const loaded = engine.stats();
     // Twenty batches of 64 writes would suffice, whereas a store without group commit needs one
     // call per record.
-    expect(loaded[shared]).toBeGreaterThan(0);
-    expect(loaded[shared]).toBeLessThan(RECORDS / 8);
+    expect(loaded[sharedCall]).toBeGreaterThan(0);
+    expect(loaded[sharedCall]).toBeLessThan(RECORDS / 8);
     if (durability === "os") expect(loaded.syncs ?? 0).toBeLessThan(10);
 
-    const run = await drive(engine, workload, "run");
+    const run = await runWorkloadPhase(engine, workload, "run");
     expect(run.operations).toBe(OPERATIONS);
     expect(run.errors).toBe(0);
-    const counts = Object.fromEntries(run.perOperation.map((each) => [each.operation, each.count]));
+    const counts = Object.fromEntries(
+      run.perOperation.map((entry) => [entry.operation, entry.count]),
+    );
     expect(counts.READ! + counts.INSERT!).toBe(OPERATIONS);
     expect(counts.INSERT).toBeGreaterThan(OPERATIONS / 2);
     expect(counts.VERIFY).toBe(counts.READ);
-    expect(engine.stats()[shared]! - loaded[shared]!).toBeLessThan(counts.INSERT! / 8);
+    expect(engine.stats()[sharedCall]! - loaded[sharedCall]!).toBeLessThan(counts.INSERT! / 8);
 
     // Copy the files while the store is open, as a crash would leave them. No acknowledged write
     // may exist only in memory.
     const copy = path.join(dir, "copy");
     fs.cpSync(store, copy, { recursive: true });
     const acknowledged = RECORDS + counts.INSERT!;
-    expect(await intactRecords(copy, acknowledged)).toBe(acknowledged);
+    expect(await countIntactRecords(copy, acknowledged)).toBe(acknowledged);
     await engine.close();
-    expect(await intactRecords(store, acknowledged)).toBe(acknowledged);
+    expect(await countIntactRecords(store, acknowledged)).toBe(acknowledged);
   });
 });

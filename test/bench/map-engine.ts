@@ -7,7 +7,7 @@ import { nullModule } from "../../engines/null/null.ts";
 export interface MapEngineOptions {
   readonly promises: boolean;
   /** Called before each get, put and scan. If it throws, the operation fails with that error. */
-  readonly before?: (what: "get" | "put" | "scan", key: Uint8Array) => void;
+  readonly before?: (operation: "get" | "put" | "scan", key: Uint8Array) => void;
 }
 
 export class MapEngine {
@@ -27,36 +27,36 @@ export class MapEngine {
   }
 
   get(key: Uint8Array): MaybePromise<Uint8Array | undefined> {
-    return this.#answer(() => {
+    return this.#respond(() => {
       this.#options.before?.("get", key);
-      return this.data.get(nameOf(key));
+      return this.data.get(keyToString(key));
     });
   }
 
   put(key: Uint8Array, value: Uint8Array): MaybePromise<void> {
     const copy = value.slice();
-    const name = nameOf(key);
-    return this.#answer(() => {
+    const name = keyToString(key);
+    return this.#respond(() => {
       this.#options.before?.("put", key);
       this.data.set(name, copy);
     });
   }
 
   delete(key: Uint8Array): MaybePromise<void> {
-    return this.#answer(() => {
-      this.data.delete(nameOf(key));
+    return this.#respond(() => {
+      this.data.delete(keyToString(key));
     });
   }
 
   scan(options: ScanOptions) {
-    const from = nameOf(options.gte!);
+    const from = keyToString(options.gte!);
     const names = [...this.data.keys()].filter((name) => name >= from).sort();
-    const left = names.slice(0, options.limit);
+    const remaining = names.slice(0, options.limit);
     return {
       next: () =>
-        this.#answer((): ScanChunk | undefined => {
+        this.#respond((): ScanChunk | undefined => {
           this.#options.before?.("scan", options.gte!);
-          const taken = left.splice(0, 2);
+          const taken = remaining.splice(0, 2);
           if (taken.length === 0) return undefined;
           return {
             count: taken.length,
@@ -72,11 +72,11 @@ export class MapEngine {
     return {};
   }
 
-  #answer<T>(work: () => T): MaybePromise<T> {
+  #respond<T>(work: () => T): MaybePromise<T> {
     return this.#options.promises ? Promise.resolve().then(work) : work();
   }
 }
 
-function nameOf(key: Uint8Array): string {
+function keyToString(key: Uint8Array): string {
   return Buffer.from(key).toString("latin1");
 }

@@ -98,64 +98,70 @@ describe("environment", () => {
   });
 
   test("warns only about conditions that make measurements unreliable", () => {
-    const warningsOf = (facts: Parameters<typeof runEnvironmentChecks>[0]) => {
-      return runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
+    const listWarnings = (info: Parameters<typeof runEnvironmentChecks>[0]) => {
+      return runEnvironmentChecks(info).filter(({ state }) => state === "poor");
     };
-    const { warnings: _, ...facts } = captureEnvironment(os.tmpdir());
-    const { governor: _governor, fileSystem: _type, ...rest } = facts;
+    const { warnings: _, ...info } = captureEnvironment(os.tmpdir());
+    const { governor: _governor, fileSystem: _type, ...rest } = info;
     const quiet = { ...rest, cores: 8, loadAverage: 0.1, clockStepNs: 40, gitDirty: false };
-    expect(warningsOf(quiet)).toEqual([]);
-    const doubtful = { ...quiet, governor: "powersave", fileSystem: "tmpfs", loadAverage: 7 };
-    expect(warningsOf(doubtful)).toHaveLength(3);
+    expect(listWarnings(quiet)).toEqual([]);
+    const noisy = { ...quiet, governor: "powersave", fileSystem: "tmpfs", loadAverage: 7 };
+    expect(listWarnings(noisy)).toHaveLength(3);
   });
 });
 
 test("child processes use huge pages, unless the user has disabled them", () => {
-  const offered = (given?: string) => {
+  const getTunables = (given?: string) => {
     const environment = given === undefined ? {} : { GLIBC_TUNABLES: given };
     return createChildEnvironment(environment).GLIBC_TUNABLES;
   };
-  expect(offered()).toBe("glibc.malloc.hugetlb=1");
-  expect(offered("glibc.malloc.hugetlb=0")).toBe("glibc.malloc.hugetlb=0");
-  expect(offered("glibc.malloc.check=3")).toBe("glibc.malloc.check=3:glibc.malloc.hugetlb=1");
+  expect(getTunables()).toBe("glibc.malloc.hugetlb=1");
+  expect(getTunables("glibc.malloc.hugetlb=0")).toBe("glibc.malloc.hugetlb=0");
+  expect(getTunables("glibc.malloc.check=3")).toBe("glibc.malloc.check=3:glibc.malloc.hugetlb=1");
 });
 
 describe("lateness", () => {
-  const responseOf = (p99: number) => ({ mean: 1, p50: 1, p95: 1, p99, p999: 1, max: 1 });
-  const histogramOf = (value: number) => {
+  const createResponseTimes = (p99: number) => ({ mean: 1, p50: 1, p95: 1, p99, p999: 1, max: 1 });
+  const createHistogram = (value: number) => {
     const histogram = new Histogram();
     histogram.recordCount(value, 1000);
     return histogram;
   };
-  const lateBy = (value: number, work = value) => {
-    return { lateness: histogramOf(value), workLateness: histogramOf(work) };
+  const createLateness = (value: number, work = value) => {
+    return { lateness: createHistogram(value), workLateness: createHistogram(work) };
   };
 
   test("is noise up to a tenth of the response time, and invalidates the run above that", () => {
-    const noise = evaluateLateness(lateBy(990_000), responseOf(1e7));
+    const noise = evaluateLateness(createLateness(990_000), createResponseTimes(1e7));
     expect(noise).toMatchObject({ invalid: false, latenessNs: { p99: expect.any(Number) } });
     expect(noise.note).toBeUndefined();
-    const verdict = evaluateLateness(lateBy(1_010_000), responseOf(1e7));
+    const verdict = evaluateLateness(createLateness(1_010_000), createResponseTimes(1e7));
     expect(verdict.invalid).toBe(true);
     expect(verdict.invalidReason).toMatch(/^the load generator was the bottleneck: .* 10 %$/);
   });
 
   test("of up to 100 µs only adds a note, however fast the store is", () => {
-    const { invalid, note } = evaluateLateness(lateBy(99_000), responseOf(101_000));
+    const { invalid, note } = evaluateLateness(
+      createLateness(99_000),
+      createResponseTimes(101_000),
+    );
     expect(invalid).toBe(false);
     expect(note).toContain("the load generator's own p99 lateness");
-    expect(evaluateLateness(lateBy(101_000), responseOf(102_000)).invalid).toBe(true);
+    expect(evaluateLateness(createLateness(101_000), createResponseTimes(102_000)).invalid).toBe(
+      true,
+    );
   });
 
   test("from a late wake-up only adds a note, but from the generator's work invalidates", () => {
-    const judged = (work: number) => evaluateLateness(lateBy(2e6, work), responseOf(5e6));
-    expect(judged(490_000)).toMatchObject({ invalid: false, note: expect.any(String) });
-    expect(judged(510_000).invalid).toBe(true);
+    const evaluate = (work: number) =>
+      evaluateLateness(createLateness(2e6, work), createResponseTimes(5e6));
+    expect(evaluate(490_000)).toMatchObject({ invalid: false, note: expect.any(String) });
+    expect(evaluate(510_000).invalid).toBe(true);
   });
 
   test("is not evaluated if no request was sent", () => {
     const silent = { lateness: new Histogram(), workLateness: new Histogram() };
-    expect(evaluateLateness(silent, responseOf(1000))).toEqual({ invalid: false });
+    expect(evaluateLateness(silent, createResponseTimes(1000))).toEqual({ invalid: false });
   });
 });
 

@@ -5,7 +5,7 @@ import type { Timer } from "../../bench/measure/timer.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 
 /** The virtual duration of one event-loop tick. */
-const TURN_NS = 20_000;
+const TICK_NS = 20_000;
 
 interface Entry {
   readonly atNs: number;
@@ -15,17 +15,17 @@ interface Entry {
 
 export class VirtualTime implements Clock, Timer {
   /** The virtual time that each read of the clock takes, in nanoseconds. */
-  readonly readingNs: number;
+  readonly readCostNs: number;
   #nowNs = 0;
   #order = 0;
   #entries: Entry[] = [];
 
   constructor(readingNs = 20) {
-    this.readingNs = readingNs;
+    this.readCostNs = readingNs;
   }
 
   now(): number {
-    this.#nowNs += this.readingNs;
+    this.#nowNs += this.readCostNs;
     return this.#nowNs;
   }
 
@@ -44,7 +44,7 @@ export class VirtualTime implements Clock, Timer {
   }
 
   nextTurn(callback: () => void): void {
-    this.#add(this.#nowNs + TURN_NS, callback);
+    this.#add(this.#nowNs + TICK_NS, callback);
   }
 
   after(delayNs: number, callback: () => void): () => void {

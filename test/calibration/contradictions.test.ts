@@ -6,12 +6,12 @@ import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
 import {
   type Answer,
-  askChoose,
-  askClaims,
-  askRepeat,
-  askReport,
-  askSite,
-  publish,
+  queryChoose,
+  queryClaims,
+  queryRepeat,
+  queryReport,
+  querySite,
+  toPublishedResult,
 } from "./outputs.ts";
 import { type Defect, generateResult, nameStore, type Store } from "./stores.ts";
 
@@ -44,21 +44,21 @@ function generateCase(random: Random) {
   return { stores, result: generateResult(random, stores, design), isOpen: design.isOpen };
 }
 
-function askAll(result: Result, isOpen: boolean): Record<string, Answer> {
-  const published = publish(result);
+function queryAllOutputs(result: Result, isOpen: boolean): Record<string, Answer> {
+  const published = toPublishedResult(result);
   return {
-    report: askReport(result),
-    claims: askClaims(result),
-    "run RESULT": askRepeat(result),
-    site: askSite(published),
-    "report of the published result": askReport(published),
+    report: queryReport(result),
+    claims: queryClaims(result),
+    "run RESULT": queryRepeat(result),
+    site: querySite(published),
+    "report of the published result": queryReport(published),
     // `choose` does not support open-loop load.
-    ...(!isOpen && { choose: askChoose(result) }),
+    ...(!isOpen && { choose: queryChoose(result) }),
   };
 }
 
 /** Compares with a tolerance, because published values are rounded to five digits. */
-function differ(a: number | undefined, b: number | undefined): boolean {
+function areDifferent(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && Math.abs(a / b - 1) > 1e-3;
 }
 
@@ -69,12 +69,12 @@ function findContradictions(one: Answer, other: Answer): string[] {
     const rejected = [better, worse].filter((name) => other.used?.includes(name) === false);
     return [
       ...(isReversed ? [`${better} and ${worse} are ranked in opposite orders`] : []),
-      ...(differ(factor, same?.factor) ? [`the ratios of ${better} to ${worse} differ`] : []),
+      ...(areDifferent(factor, same?.factor) ? [`the ratios of ${better} to ${worse} differ`] : []),
       ...rejected.map((name) => `${name} is ranked by the first and rejected by the second`),
     ];
   });
   for (const [name, value] of one.values ?? []) {
-    if (differ(value, other.values?.get(name))) found.push(`the values of ${name} differ`);
+    if (areDifferent(value, other.values?.get(name))) found.push(`the values of ${name} differ`);
     if (other.used?.includes(name) === false)
       found.push(`${name} is shown by the first and rejected by the second`);
   }
@@ -86,7 +86,7 @@ test(`no two outputs contradict each other on ${RESULTS} generated results`, () 
   let [leads, defects] = [0, 0];
   for (let seed = 1; seed <= RESULTS; seed++) {
     const { stores, result, isOpen } = generateCase(new Random(seed));
-    const answers = Object.entries(askAll(result, isOpen));
+    const answers = Object.entries(queryAllOutputs(result, isOpen));
     const defective = stores.flatMap(({ defect }, i) => (defect ? [nameStore(i)] : []));
     defects += defective.length;
     for (const [name, answer] of answers) {

@@ -7,30 +7,30 @@ import { expect, test } from "vitest";
 import type { Result } from "../../reports/model/result.ts";
 import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
-import { changedEngine } from "../support/changed-engine.ts";
+import { writeEngineVariant } from "../support/changed-engine.ts";
 
 async function runExperiment(experiment: object) {
   const dir = newDir();
   const [file, out] = [path.join(dir, "experiment.yaml"), path.join(dir, "out")];
   fs.writeFileSync(file, JSON.stringify(experiment));
-  const ended = await cli("run", file, "--out", out);
-  expect(ended.exit, ended.err).toBeLessThanOrEqual(2);
+  const outcome = await cli("run", file, "--out", out);
+  expect(outcome.exit, outcome.err).toBeLessThanOrEqual(2);
   const { claims = [] } = JSON.parse(read(out, "result.json")) as Result;
-  return { ...ended, dir: out, claims, verdicts: claims.map(({ verdict }) => verdict) };
+  return { ...outcome, dir: out, claims, verdicts: claims.map(({ verdict }) => verdict) };
 }
 
 function read(...parts: string[]): string {
   return fs.readFileSync(path.join(...parts), "utf8");
 }
 
-const TWINS = {
+const IDENTICAL_ENTRIES = {
   target: "sim",
   engine: ["one", "two"].map((as) => ({ name: "memory", as })),
 };
 
 test("no output prefers one of two identical entries, and the result is publishable", async () => {
   const { out, dir, verdicts } = await runExperiment({
-    ...TWINS,
+    ...IDENTICAL_ENTRIES,
     repeat: 3,
     claims: ["one opsPerSec > two"],
     workload: { name: "workloada", records: 50, operations: 200, value: [10, 11, 12] },
@@ -45,7 +45,7 @@ test.each([1, 2])(
   "a single seed (%i) decides claims against a number, but not between entries",
   async (seed) => {
     const { claims, err } = await runExperiment({
-      ...TWINS,
+      ...IDENTICAL_ENTRIES,
       seed,
       claims: ["one p99 < two", "one p99 < 1 s"],
       workload: { name: "workloada", records: 50, operations: 200, value: 100 },
@@ -77,7 +77,7 @@ test("a store that finds no keys is excluded in terminal, claims, report and cha
     const get = () => undefined;
     return Object.assign(engine, { get, getMany: (keys) => keys.map(get) });
   }`;
-  const blind = changedEngine(newDir(), "blind", `{ open: ${open} }`);
+  const blind = writeEngineVariant(newDir(), "blind", `{ open: ${open} }`);
   const { out, dir, claims } = await runExperiment({
     engine: [{ name: blind, as: "blind" }, "memory"],
     repeat: 3,
@@ -92,9 +92,9 @@ test("a store that finds no keys is excluded in terminal, claims, report and cha
   expect(await cli("charts", dir, "--out", charts)).toMatchObject({ exit: 0 });
   const tables = fs.readdirSync(charts).filter((name) => name.endsWith(".csv"));
   const lines = tables.flatMap((name) => read(charts, name).split("\n"));
-  const own = lines.filter((line) => line.includes("blind"));
-  expect(own.length).toBeGreaterThan(0);
-  expect(own.filter((line) => !line.includes("not comparable"))).toEqual([]);
+  const blindLines = lines.filter((line) => line.includes("blind"));
+  expect(blindLines.length).toBeGreaterThan(0);
+  expect(blindLines.filter((line) => !line.includes("not comparable"))).toEqual([]);
 });
 
 test("a store that fails in a later run is not ranked by its earlier ones", async () => {
@@ -111,7 +111,7 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
       return get(key);
     } });
   }`;
-  const engines = `memory,${changedEngine(dir, "crash", `{ open: ${open} }`)}`;
+  const engines = `memory,${writeEngineVariant(dir, "crash", `{ open: ${open} }`)}`;
   const sizes = ["--records", "20", "--warmup", "0", "--repeat", "4", "--dir", dir];
   const { out } = await cli(
     "engines",
@@ -126,7 +126,7 @@ test("a store that fails in a later run is not ranked by its earlier ones", asyn
 
 test("a claim about the only engine is decided when that engine is a user module", async () => {
   const { verdicts } = await runExperiment({
-    engine: changedEngine(newDir(), "mine", "{}"),
+    engine: writeEngineVariant(newDir(), "mine", "{}"),
     claims: ["errors = 0"],
     workload: { name: "workloadc", records: 50, operations: 200, value: 100 },
   });

@@ -7,26 +7,39 @@ import { buildComparisonSets, listReportSubjects } from "../../reports/analysis/
 import { computeSetVerdict, formatOverallVerdict } from "../../reports/analysis/verdict.ts";
 import type { Result } from "../../reports/model/result.ts";
 import { Random } from "../../workloads/random.ts";
-import { type Answer, askAdvice, askChoose, askClaims, askReport, askSite } from "./outputs.ts";
+import {
+  type Answer,
+  queryAdvice,
+  queryChoose,
+  queryClaims,
+  queryReport,
+  querySite,
+} from "./outputs.ts";
 import { generateResult, nameStore, type Store } from "./stores.ts";
 
 const TRIALS = 2000;
 const PAGE = fs.readFileSync(new URL("../../docs/statistics.md", import.meta.url), "utf8");
 
 /** The outputs, in the order of the table columns in docs/statistics.md. */
-const OUTPUTS: readonly ((result: Result) => Answer)[] = [askReport, askSite, askClaims, askChoose];
+const OUTPUTS: readonly ((result: Result) => Answer)[] = [
+  queryReport,
+  querySite,
+  queryClaims,
+  queryChoose,
+];
 
 /** Returns, for each output, the percentage of trials whose answer satisfies the predicate. */
 function measure(
   stores: readonly Store[],
   runs: number,
-  has: (answer: Answer) => boolean,
+  predicate: (answer: Answer) => boolean,
   outputs = OUTPUTS,
 ) {
   const counts = outputs.map(() => 0);
   for (let seed = 1; seed <= TRIALS; seed++) {
     const result = generateResult(new Random(seed), stores, { runs });
-    for (const [i, ask] of outputs.entries()) if (has(ask(result))) counts[i]!++;
+    for (const [i, queryOutput] of outputs.entries())
+      if (predicate(queryOutput(result))) counts[i]!++;
   }
   return counts.map((count) => (100 * count) / TRIALS);
 }
@@ -36,17 +49,17 @@ function expectOnPage(title: string, runs: number, percentages: readonly number[
   expect(PAGE.split("\n")).toContain(`| ${cells.join(" | ")} |`);
 }
 
-function listEqual(count: number): Store[] {
+function listEqualStores(count: number): Store[] {
   return Array.from({ length: count }, () => ({ speed: 1 }));
 }
 
 const ordersAnyPair = ({ leads }: Answer) => leads.length > 0;
 
 test.each([
-  ["2 equal stores", 3, listEqual(2)],
-  ["2 equal stores", 5, listEqual(2)],
-  ["7 equal stores", 3, listEqual(7)],
-  ["7 equal stores", 5, listEqual(7)],
+  ["2 equal stores", 3, listEqualStores(2)],
+  ["2 equal stores", 5, listEqualStores(2)],
+  ["7 equal stores", 3, listEqualStores(7)],
+  ["7 equal stores", 5, listEqualStores(7)],
 ])("%s with %i runs are rarely ranked apart", (title, runs, stores) => {
   const percentages = measure(stores, runs, ordersAnyPair);
   expect(Math.max(...percentages)).toBeLessThanOrEqual(6);
@@ -57,7 +70,11 @@ test.each([
 test.each([3, 5])(
   "equal stores are rarely ranked apart if one is five times as noisy (%i runs)",
   (runs) => {
-    const percentages = measure([...listEqual(6), { speed: 1, noise: 0.25 }], runs, ordersAnyPair);
+    const percentages = measure(
+      [...listEqualStores(6), { speed: 1, noise: 0.25 }],
+      runs,
+      ordersAnyPair,
+    );
     expect(Math.max(...percentages)).toBeLessThanOrEqual(6);
     expect(percentages.at(-1)).toBeLessThanOrEqual(2);
     expectOnPage("7 equal stores, one with 25 % of noise", runs, percentages);
@@ -69,7 +86,7 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
   for (let seed = 1; seed <= TRIALS; seed++) {
     const random = new Random(seed);
     const results = Array.from({ length: 10 }, () =>
-      generateResult(random, listEqual(2), { runs: 3 }),
+      generateResult(random, listEqualStores(2), { runs: 3 }),
     );
     const rows = results.flatMap((each, i) => each.rows.map((row) => ({ ...row, valueBytes: i })));
     const all = [{ ...results[0]!, rows }];
@@ -110,9 +127,9 @@ test("`run` rarely recommends one of several equal settings, and finds a 20 % le
     [7, 3],
     [7, 5],
   ] as const) {
-    const [percent] = measure(listEqual(count), runs, ordersAnyPair, [askAdvice]);
+    const [percent] = measure(listEqualStores(count), runs, ordersAnyPair, [queryAdvice]);
     expect(percent, `${count} settings, ${runs} runs`).toBeLessThanOrEqual(6);
   }
-  const [found] = measure([{ speed: 1.2 }, { speed: 1 }], 5, findsFirst, [askAdvice]);
+  const [found] = measure([{ speed: 1.2 }, { speed: 1 }], 5, findsFirst, [queryAdvice]);
   expect(found).toBeGreaterThanOrEqual(70);
 });

@@ -50,7 +50,7 @@ function makeLead(a: string, b: string, isBetter: boolean, ratio: number): Lead 
 }
 
 /** Returns the ranking of the report's verdict, which is also the last line in the terminal. */
-export function askReport(result: Result): Answer {
+export function queryReport(result: Result): Answer {
   const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
   const { places, compare } = computeSetVerdict(set!);
   const ranked = places.flat();
@@ -66,9 +66,9 @@ export function askReport(result: Result): Answer {
 const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
 /** Returns the ranking on a results site, whose lists name only the stores that may be first. */
-export function askSite(result: Result): Answer {
-  const [standing] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
-  const { leaders = [], stores: all = [] } = standing ?? {};
+export function querySite(result: Result): Answer {
+  const [ranking] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
+  const { leaders = [], stores: all = [] } = ranking ?? {};
   const stores = all.filter(({ problem }) => problem === undefined);
   const others = stores.filter(({ name }) => !leaders.includes(name));
   return {
@@ -100,7 +100,7 @@ const QUORUM_RUN = { target: "sim", cluster: { replicas: { dc: 3 }, read: QUORUM
  * Returns the recommendation of `run`, treating each store as a cluster setting without stale
  * reads.
  */
-export function askAdvice(result: Result): Answer {
+export function queryAdvice(result: Result): Answer {
   const staleness = { reads: 1000, staleReads: 0, interval: [0, 0.004], lostUpdates: 0 };
   const rows = result.rows.map((row) => {
     const serviceHistogram = encodeLatency(row.latencyNs!.p50);
@@ -115,7 +115,7 @@ export function askAdvice(result: Result): Answer {
 }
 
 /** Returns the ranking of `run RESULT`, assuming that the repeat reproduced the original rows. */
-export function askRepeat(result: Result): Answer {
+export function queryRepeat(result: Result): Answer {
   const { pairs } = findAgreement(result, result.rows);
   const leads = pairs.flatMap(({ a, b, now: { verdict, ratio } }) => {
     if (verdict !== "better" && verdict !== "worse") return [];
@@ -125,7 +125,7 @@ export function askRepeat(result: Result): Answer {
 }
 
 /** Returns the result as a results site stores it. */
-export function publish(result: Result): Result {
+export function toPublishedResult(result: Result): Result {
   return parsePublished(formatPublishedResult(result, PUBLISHER), "generated").result;
 }
 
@@ -133,7 +133,7 @@ export function publish(result: Result): Result {
  * Returns the ranking of `choose` and `start` at their final check, which is allotted 80 % of their
  * error rate.
  */
-export function askChoose(result: Result): Answer {
+export function queryChoose(result: Result): Answer {
   const records = listStores(result).map((name) => {
     const rows = result.rows.filter(({ engine }) => engine === name);
     const starts = rows.map((row) => ({ rows: new Map([[WORKLOAD, row]]) }));
@@ -147,7 +147,7 @@ export function askChoose(result: Result): Answer {
 }
 
 /** Evaluates one claim for each pair of stores. A failed claim also identifies a winner. */
-export function askClaims(result: Result): Answer {
+export function queryClaims(result: Result): Answer {
   const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
   const cells = groupIntoCells(result.rows);
   const pairs = listPairs(listStores(result));

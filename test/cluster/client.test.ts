@@ -5,50 +5,53 @@ import { foundingOwnership } from "../../cluster/ownership/ownership.ts";
 import { getRequestSequence } from "../../cluster/replication/request-table.ts";
 import { Ring } from "../../cluster/ring/ring.ts";
 import { type AnswerMessage, Kind, type PutMessage } from "../../cluster/wire/message.ts";
-import { bytes, ended, FakeCluster, KV } from "./client/fake-cluster.ts";
+import { encodeUtf8, FakeCluster, KV, trackPromise } from "./client/fake-cluster.ts";
 
-const text = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
-const KEY = bytes("key");
-const VALUE = bytes("value");
+const decodeText = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
+const KEY = encodeUtf8("key");
+const VALUE = encodeUtf8("value");
 
-const refusal = (code: ClusterErrorCode, fate: WriteFate = "not-done"): Partial<AnswerMessage> => ({
+const createErrorResponse = (
+  code: ClusterErrorCode,
+  fate: WriteFate = "not-done",
+): Partial<AnswerMessage> => ({
   error: { code, text: "injected error", fate },
 });
 
 describe("a request that gets a response", () => {
   test("get returns all siblings, the context, and the replicas that responded", async () => {
     const cluster = new FakeCluster();
-    const got = cluster.client.get("kv", KEY, { consistency: { count: 2 } });
+    const result = cluster.client.get("kv", KEY, { consistency: { count: 2 } });
     await cluster.settle();
     expect(cluster.asked).toHaveLength(1);
-    const [{ node, message, answer }] = cluster.asked as [(typeof cluster.asked)[0]];
+    const [{ node, message, respond }] = cluster.asked as [(typeof cluster.asked)[0]];
     expect(message).toMatchObject({ keyspace: "kv", epoch: 1, timeoutMs: 5000 });
     expect(message).toMatchObject({ consistency: { count: 2 } });
     const answeredBy = { primaries: ["n1", "n3"], fallbacks: ["n9"], dcs: ["dc1", "dc2"] };
-    answer({ values: [bytes("a"), bytes("b")], context: bytes("ctx"), answeredBy });
-    const { values, context, ...rest } = await got;
-    expect(values.map(text)).toEqual(["a", "b"]);
-    expect(text(context)).toBe("ctx");
+    respond({ values: [encodeUtf8("a"), encodeUtf8("b")], context: encodeUtf8("ctx"), answeredBy });
+    const { values, context, ...rest } = await result;
+    expect(values.map(decodeText)).toEqual(["a", "b"]);
+    expect(decodeText(context)).toBe("ctx");
     expect(rest).toEqual({ answeredBy, coordinator: node, attempts: 1 });
     expect(cluster.client.pending).toBe(0);
   });
 
   test("put and delete send the context, and each has a new request id", async () => {
     const cluster = new FakeCluster();
-    const put = cluster.client.put("kv", KEY, VALUE, { context: bytes("ctx") });
-    const gone = cluster.client.delete("kv", KEY, { wantsValues: true, blind: true });
+    const put = cluster.client.put("kv", KEY, VALUE, { context: encodeUtf8("ctx") });
+    const deletion = cluster.client.delete("kv", KEY, { wantsValues: true, blind: true });
     await cluster.settle();
     const [first, second] = cluster.asked.map(({ message }) => message as PutMessage);
-    expect(text(first!.value)).toBe("value");
-    expect(text(first!.context)).toBe("ctx");
+    expect(decodeText(first!.value)).toBe("value");
+    expect(decodeText(first!.context)).toBe("ctx");
     expect(second!.value).toBeUndefined();
     expect(second!.context).toBeUndefined();
     expect([first!.wantsValues, second!.wantsValues]).toEqual([false, true]);
     expect(first!.id.client).toBe(second!.id.client);
     expect(first!.id.number).not.toBe(second!.id.number);
-    for (const { answer } of cluster.asked) answer({ context: bytes("new") });
-    expect(text((await put).context)).toBe("new");
-    expect((await gone).attempts).toBe(1);
+    for (const { respond } of cluster.asked) respond({ context: encodeUtf8("new") });
+    expect(decodeText((await put).context)).toBe("new");
+    expect((await deletion).attempts).toBe(1);
   });
 
   test.each([
@@ -57,26 +60,26 @@ describe("a request that gets a response", () => {
   ] as const)("a delete at %j without a context first reads at %j", async (consistency, read) => {
     const cluster = new FakeCluster();
     const key = Buffer.from(KEY);
-    const gone = cluster.client.delete("kv", key, { consistency });
+    const deletion = cluster.client.delete("kv", key, { consistency });
     key.fill(0);
     await cluster.settle();
     expect(cluster.asked.map(({ message }) => message)).toMatchObject([
       { kind: Kind.get, consistency: read },
     ]);
-    cluster.asked[0]!.answer({ values: [VALUE], context: bytes("seen") });
+    cluster.asked[0]!.respond({ values: [VALUE], context: encodeUtf8("seen") });
     await vi.waitFor(async () => {
       await cluster.settle();
       expect(cluster.asked).toHaveLength(2);
     });
     const write = cluster.asked[1]!.message as PutMessage;
-    expect(text(write.key), "the key must survive reuse of the caller's buffer").toBe("key");
-    expect([write.value, text(write.context), write.consistency]).toEqual([
+    expect(decodeText(write.key), "the key must survive reuse of the caller's buffer").toBe("key");
+    expect([write.value, decodeText(write.context), write.consistency]).toEqual([
       undefined,
       "seen",
       consistency,
     ]);
-    cluster.asked[1]!.answer({});
-    await gone;
+    cluster.asked[1]!.respond({});
+    await deletion;
   });
 
   test("a delete with the context of an empty read does not read again", async () => {
@@ -105,73 +108,82 @@ describe("a request that gets a response", () => {
     const keyspace = createKeyspace({ ...KV, conflicts: "linearizable" });
     const cluster = new FakeCluster(undefined, { keyspaces: [keyspace] });
     const swapped = cluster.client.compareAndSet("kv", KEY, undefined, VALUE);
-    const refused = cluster.client.compareAndSet("kv", KEY, bytes("old"), undefined);
+    const refused = cluster.client.compareAndSet("kv", KEY, encodeUtf8("old"), undefined);
     await cluster.settle();
     const [first, second] = cluster.asked;
     expect(first!.message).toMatchObject({ expected: undefined });
     expect(second!.message).toMatchObject({ value: undefined });
-    first!.answer({ isSwapped: true });
-    second!.answer({ isSwapped: false, values: [bytes("other")] });
+    first!.respond({ isSwapped: true });
+    second!.respond({ isSwapped: false, values: [encodeUtf8("other")] });
     expect(await swapped).toMatchObject({ isSwapped: true, found: undefined });
     const { isSwapped, found } = await refused;
-    expect([isSwapped, text(found)]).toEqual([false, "other"]);
+    expect([isSwapped, decodeText(found)]).toEqual([false, "other"]);
   });
 
   test("getMany returns either the values or an error for each key", async () => {
     const cluster = new FakeCluster();
-    const got = cluster.client.getMany("kv", [bytes("a"), bytes("b")]);
+    const result = cluster.client.getMany("kv", [encodeUtf8("a"), encodeUtf8("b")]);
     await cluster.settle();
     const error = { code: "CLUSTER_QUORUM", text: "down" } as const;
-    cluster.asked[0]!.answerMany({
+    cluster.asked[0]!.respondMany({
       entries: [
-        { key: bytes("a"), values: [VALUE], context: undefined },
-        { key: bytes("b"), values: [], context: undefined, error },
+        { key: encodeUtf8("a"), values: [VALUE], context: undefined },
+        { key: encodeUtf8("b"), values: [], context: undefined, error },
       ],
     });
-    const { entries } = await got;
-    expect(entries.map(({ key }) => text(key))).toEqual(["a", "b"]);
+    const { entries } = await result;
+    expect(entries.map(({ key }) => decodeText(key))).toEqual(["a", "b"]);
     expect(entries[1]!.error).toEqual(error);
   });
 
   test("a scan continues where each page ended, and can be resumed after an error", async () => {
     const cluster = new FakeCluster();
-    const pages = cluster.client.scan("kv", { to: bytes("z"), pageKeys: 2 });
-    const entry = (key: string) => ({ key: bytes(key), values: [VALUE], context: undefined });
+    const pages = cluster.client.scan("kv", { to: encodeUtf8("z"), pageKeys: 2 });
+    const createEntry = (key: string) => ({
+      key: encodeUtf8(key),
+      values: [VALUE],
+      context: undefined,
+    });
     const first = pages.next();
     await cluster.settle();
     expect(cluster.asked[0]!.message).toMatchObject({ from: new Uint8Array(0), limit: 2 });
-    cluster.asked[0]!.answerMany({ entries: [entry("a"), entry("b")], next: bytes("c") });
-    expect((await first).value!.entries.map(({ key }) => text(key))).toEqual(["a", "b"]);
+    cluster.asked[0]!.respondMany({
+      entries: [createEntry("a"), createEntry("b")],
+      next: encodeUtf8("c"),
+    });
+    expect((await first).value!.entries.map(({ key }) => decodeText(key))).toEqual(["a", "b"]);
     const second = pages.next();
     await cluster.settle();
-    expect(text((cluster.asked[1]!.message as { from: Uint8Array }).from)).toBe("c");
-    cluster.asked[1]!.answer(refusal("CLUSTER_QUORUM"));
+    expect(decodeText((cluster.asked[1]!.message as { from: Uint8Array }).from)).toBe("c");
+    cluster.asked[1]!.respond(createErrorResponse("CLUSTER_QUORUM"));
     await expect(second).rejects.toMatchObject({ code: "CLUSTER_QUORUM" });
-    const again = cluster.client.scan("kv", { from: bytes("c"), to: bytes("z") });
-    const third = again.next();
+    const resumed = cluster.client.scan("kv", { from: encodeUtf8("c"), to: encodeUtf8("z") });
+    const third = resumed.next();
     await cluster.settle();
-    cluster.asked[2]!.answerMany({ entries: [entry("c")] });
+    cluster.asked[2]!.respondMany({ entries: [createEntry("c")] });
     expect((await third).value!.next).toBeUndefined();
-    expect((await again.next()).done).toBe(true);
+    expect((await resumed.next()).done).toBe(true);
   });
 
   test("ignores malformed, mismatched and duplicate responses", async () => {
     const cluster = new FakeCluster();
-    const end = ended(cluster.client.get("kv", KEY));
+    const outcome = trackPromise(cluster.client.get("kv", KEY));
     await cluster.settle();
-    const [{ raw, answer, answerMany, message }] = cluster.asked as [(typeof cluster.asked)[0]];
-    raw(bytes("nonsense"));
-    raw(new Uint8Array(0));
-    answerMany({});
-    answer({ attempt: message.attempt + 1 });
-    answer({ attempt: message.attempt + 16 });
-    answer({ attempt: 3 });
+    const [{ sendRaw, respond, respondMany, message }] = cluster.asked as [
+      (typeof cluster.asked)[0],
+    ];
+    sendRaw(encodeUtf8("nonsense"));
+    sendRaw(new Uint8Array(0));
+    respondMany({});
+    respond({ attempt: message.attempt + 1 });
+    respond({ attempt: message.attempt + 16 });
+    respond({ attempt: 3 });
     await cluster.settle();
-    expect(end).toEqual({});
-    answer({ values: [VALUE] });
-    answer(refusal("CLUSTER_QUORUM"));
+    expect(outcome).toEqual({});
+    respond({ values: [VALUE] });
+    respond(createErrorResponse("CLUSTER_QUORUM"));
     await cluster.settle();
-    expect(text(end.value!.values[0])).toBe("value");
+    expect(decodeText(outcome.value!.values[0])).toBe("value");
   });
 });
 
@@ -194,9 +206,9 @@ describe("retrying with another coordinator", () => {
     expect(second!.message.timeoutMs).toBeLessThanOrEqual(700);
     expect(second!.message.timeoutMs).toBeGreaterThan(680);
     // The first coordinator was only slow, and responds after all.
-    first!.answer({ context: bytes("late") });
+    first!.respond({ context: encodeUtf8("late") });
     expect(await put).toMatchObject({ attempts: 2 });
-    second!.answer(refusal("CLUSTER_QUORUM"));
+    second!.respond(createErrorResponse("CLUSTER_QUORUM"));
     await cluster.advance(5000);
     expect(cluster.asked).toHaveLength(2);
     expect(cluster.timers).toBe(0);
@@ -206,11 +218,11 @@ describe("retrying with another coordinator", () => {
     "retries after %s with exponential backoff, up to attemptsMax",
     async (code) => {
       const cluster = new FakeCluster(undefined, { attemptsMax: 3, backoffMs: 100 });
-      const end = ended(cluster.client.put("kv", KEY, VALUE));
+      const outcome = trackPromise(cluster.client.put("kv", KEY, VALUE));
       await cluster.settle();
       const times = [cluster.nowMs];
       for (let attempt = 1; attempt <= 2; attempt++) {
-        cluster.asked.at(-1)!.answer(refusal(code));
+        cluster.asked.at(-1)!.respond(createErrorResponse(code));
         while (cluster.asked.length === attempt) await cluster.advance(1);
         times.push(cluster.nowMs);
       }
@@ -220,24 +232,24 @@ describe("retrying with another coordinator", () => {
       expect(first).toBeLessThanOrEqual(111);
       expect(second).toBeGreaterThanOrEqual(100);
       expect(second).toBeLessThanOrEqual(211);
-      expect(end).toEqual({});
-      cluster.asked.at(-1)!.answer(refusal(code));
+      expect(outcome).toEqual({});
+      cluster.asked.at(-1)!.respond(createErrorResponse(code));
       await cluster.advance(1000);
-      expect(end.error).toMatchObject({ code, fate: "not-done", message: "injected error" });
+      expect(outcome.error).toMatchObject({ code, fate: "not-done", message: "injected error" });
       expect(cluster.asked).toHaveLength(3);
       const refused = cluster.asked.map(({ node }) => node);
-      expect(cluster.ringAsked).toEqual(code === "CLUSTER_EPOCH" ? refused : []);
+      expect(cluster.ringRequests).toEqual(code === "CLUSTER_EPOCH" ? refused : []);
     },
   );
 
   test("does not retry an error that any coordinator would return", async () => {
     for (const code of ["CLUSTER_QUORUM", "CLUSTER_UNAVAILABLE", "CLUSTER_SIBLINGS"] as const) {
       const cluster = new FakeCluster();
-      const end = ended(cluster.client.put("kv", KEY, VALUE));
+      const outcome = trackPromise(cluster.client.put("kv", KEY, VALUE));
       await cluster.settle();
-      cluster.asked[0]!.answer(refusal(code, "unknown"));
+      cluster.asked[0]!.respond(createErrorResponse(code, "unknown"));
       await cluster.settle();
-      expect(end.error).toMatchObject({ code, fate: "unknown" });
+      expect(outcome.error).toMatchObject({ code, fate: "unknown" });
       await cluster.advance(6000);
       expect(cluster.asked).toHaveLength(1);
     }
@@ -245,11 +257,11 @@ describe("retrying with another coordinator", () => {
 
   test("does not retry if the backoff would exceed the deadline", async () => {
     const cluster = new FakeCluster(undefined, { timeoutMs: 50, backoffMs: 200 });
-    const end = ended(cluster.client.get("kv", KEY));
+    const outcome = trackPromise(cluster.client.get("kv", KEY));
     await cluster.settle();
-    cluster.asked[0]!.answer(refusal("CLUSTER_OVERLOADED"));
+    cluster.asked[0]!.respond(createErrorResponse("CLUSTER_OVERLOADED"));
     await cluster.settle();
-    expect(end.error).toMatchObject({ code: "CLUSTER_OVERLOADED" });
+    expect(outcome.error).toMatchObject({ code: "CLUSTER_OVERLOADED" });
   });
 
   test("a late error for an earlier attempt does not fail the current attempt", async () => {
@@ -257,9 +269,9 @@ describe("retrying with another coordinator", () => {
     const put = cluster.client.put("kv", KEY, VALUE);
     await cluster.advance(120);
     expect(cluster.asked).toHaveLength(2);
-    cluster.asked[0]!.answer(refusal("CLUSTER_QUORUM", "unknown"));
+    cluster.asked[0]!.respond(createErrorResponse("CLUSTER_QUORUM", "unknown"));
     await cluster.settle();
-    cluster.asked[1]!.answer();
+    cluster.asked[1]!.respond();
     expect(await put).toMatchObject({ attempts: 2 });
   });
 
@@ -279,8 +291,8 @@ describe("retrying with another coordinator", () => {
 describe("the reported fate of a failed request", () => {
   test("after a timeout, a write is unknown and a read is not-done", async () => {
     const cluster = new FakeCluster(undefined, { timeoutMs: 500, attemptTimeoutMs: 200 });
-    const put = ended(cluster.client.put("kv", KEY, VALUE));
-    const get = ended(cluster.client.get("kv", KEY, { timeoutMs: 200 }));
+    const put = trackPromise(cluster.client.put("kv", KEY, VALUE));
+    const get = trackPromise(cluster.client.get("kv", KEY, { timeoutMs: 200 }));
     await cluster.advance(190);
     expect(get).toEqual({});
     await cluster.advance(30);
@@ -294,24 +306,24 @@ describe("the reported fate of a failed request", () => {
 
   test("a write is not-done only if every attempt is known not to have been applied", async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, attemptsMax: 2 });
-    const one = ended(cluster.client.put("kv", KEY, VALUE));
+    const firstPut = trackPromise(cluster.client.put("kv", KEY, VALUE));
     await cluster.advance(120);
-    cluster.asked[1]!.answer(refusal("CLUSTER_OVERLOADED"));
+    cluster.asked[1]!.respond(createErrorResponse("CLUSTER_OVERLOADED"));
     await cluster.settle();
-    expect(one.error).toMatchObject({ code: "CLUSTER_OVERLOADED", fate: "unknown" });
-    const other = ended(cluster.client.put("kv", KEY, VALUE));
+    expect(firstPut.error).toMatchObject({ code: "CLUSTER_OVERLOADED", fate: "unknown" });
+    const secondPut = trackPromise(cluster.client.put("kv", KEY, VALUE));
     await cluster.advance(120);
-    cluster.asked[2]!.answer(refusal("CLUSTER_QUORUM"));
+    cluster.asked[2]!.respond(createErrorResponse("CLUSTER_QUORUM"));
     await cluster.settle();
-    cluster.asked[3]!.answer(refusal("CLUSTER_SIBLINGS"));
+    cluster.asked[3]!.respond(createErrorResponse("CLUSTER_SIBLINGS"));
     await cluster.settle();
-    expect(other.error).toMatchObject({ code: "CLUSTER_SIBLINGS", fate: "not-done" });
+    expect(secondPut.error).toMatchObject({ code: "CLUSTER_SIBLINGS", fate: "not-done" });
   });
 
   test("close fails pending requests, and rejects new ones", async () => {
     const cluster = new FakeCluster();
-    const put = ended(cluster.client.put("kv", KEY, VALUE));
-    const get = ended(cluster.client.get("kv", KEY));
+    const put = trackPromise(cluster.client.put("kv", KEY, VALUE));
+    const get = trackPromise(cluster.client.get("kv", KEY));
     await cluster.settle();
     cluster.client.close();
     cluster.client.close();
@@ -319,7 +331,7 @@ describe("the reported fate of a failed request", () => {
     expect(put.error).toMatchObject({ code: "CLUSTER_CLOSED", fate: "unknown" });
     expect(get.error).toMatchObject({ code: "CLUSTER_CLOSED", fate: "not-done" });
     expect(cluster.timers).toBe(0);
-    for (const { answer } of cluster.asked) answer();
+    for (const { respond } of cluster.asked) respond();
     await cluster.settle();
     const later = cluster.client.put("kv", KEY, VALUE);
     await expect(later).rejects.toMatchObject({ code: "CLUSTER_CLOSED", fate: "not-done" });
@@ -329,18 +341,18 @@ describe("the reported fate of a failed request", () => {
 test("rejects a key, value or context that is not bytes, without sending anything", async () => {
   const cluster = new FakeCluster();
   const { client } = cluster;
-  const wrong = "text" as never;
+  const notBytes = "text" as never;
   const calls = [
-    client.get("kv", wrong),
-    client.getMany("kv", [KEY, wrong]),
-    client.put("kv", wrong, VALUE),
-    client.put("kv", KEY, wrong),
+    client.get("kv", notBytes),
+    client.getMany("kv", [KEY, notBytes]),
+    client.put("kv", notBytes, VALUE),
+    client.put("kv", KEY, notBytes),
     client.put("kv", KEY, undefined as never),
-    client.put("kv", KEY, VALUE, { context: wrong }),
-    client.delete("kv", wrong),
-    client.compareAndSet("kv", KEY, wrong, VALUE),
-    client.scanPage("kv", { from: wrong }),
-    client.scanPage("kv", { to: wrong }),
+    client.put("kv", KEY, VALUE, { context: notBytes }),
+    client.delete("kv", notBytes),
+    client.compareAndSet("kv", KEY, notBytes, VALUE),
+    client.scanPage("kv", { from: notBytes }),
+    client.scanPage("kv", { to: notBytes }),
   ].map((call) => call.catch((error: unknown) => error));
   await cluster.settle();
   expect(cluster.asked).toEqual([]);

@@ -5,15 +5,15 @@ import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../cluster/errors.ts";
 import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts";
 
-const plain: KeyspaceSettings = { name: "users", replicas: { a: 3 } };
+const minimalSettings: KeyspaceSettings = { name: "users", replicas: { a: 3 } };
 /**
  * The default size limits are also the maximums: the engines' key limit minus space for two names,
  * and 8 MiB for values.
  */
-const LONGEST = createKeyspace(plain);
+const DEFAULTS = createKeyspace(minimalSettings);
 
 test("omitted settings get their defaults", () => {
-  expect(LONGEST).toEqual({
+  expect(DEFAULTS).toEqual({
     name: "users",
     replicas: { a: 3 },
     conflicts: "dvv",
@@ -21,14 +21,14 @@ test("omitted settings get their defaults", () => {
     durability: "group",
     siblingsMax: 100,
     requestMemory: 3,
-    keyBytesMax: LONGEST.keyBytesMax,
+    keyBytesMax: DEFAULTS.keyBytesMax,
     valueBytesMax: 8 * 1024 * 1024,
   });
-  expect(LONGEST.keyBytesMax).toBeGreaterThan(32_000);
+  expect(DEFAULTS.keyBytesMax).toBeGreaterThan(32_000);
 });
 
 test("explicit settings are kept, including the limits of every range", () => {
-  const { keyBytesMax, valueBytesMax } = LONGEST;
+  const { keyBytesMax, valueBytesMax } = DEFAULTS;
   const full: KeyspaceSettings = {
     name: `A.b-_${"9".repeat(59)}`,
     replicas: { a: 2, b: 0 },
@@ -41,17 +41,17 @@ test("explicit settings are kept, including the limits of every range", () => {
     valueBytesMax,
   };
   expect(createKeyspace(full)).toEqual(full);
-  const least = { siblingsMax: 1, requestMemory: 0, keyBytesMax: 1, valueBytesMax: 0 };
-  expect(createKeyspace({ ...plain, ...least })).toMatchObject(least);
+  const minimums = { siblingsMax: 1, requestMemory: 0, keyBytesMax: 1, valueBytesMax: 0 };
+  expect(createKeyspace({ ...minimalSettings, ...minimums })).toMatchObject(minimums);
   for (const durability of ["group", "sync"] as const) {
-    expect(createKeyspace({ ...plain, conflicts: "linearizable", durability }).quorum).toBe(
-      "strict",
-    );
+    expect(
+      createKeyspace({ ...minimalSettings, conflicts: "linearizable", durability }).quorum,
+    ).toBe("strict");
   }
 });
 
 describe("createKeyspace", () => {
-  const { keyBytesMax, valueBytesMax } = LONGEST;
+  const { keyBytesMax, valueBytesMax } = DEFAULTS;
   const linearizable = { conflicts: "linearizable" };
 
   test.each<[Record<string, unknown>, string]>([
@@ -95,10 +95,10 @@ describe("createKeyspace", () => {
       { ...linearizable, durability: "memory" },
       "requires durability group or sync, so that votes survive a power loss, got memory",
     ],
-  ])("rejects %o", (wrong, message) => {
-    const make = () => createKeyspace({ ...plain, ...wrong } as KeyspaceSettings);
-    expect(make).toThrow(ClusterError);
-    expect(make).toThrow(expect.objectContaining({ code: "CLUSTER_SETTINGS" }));
-    expect(make).toThrow(message);
+  ])("rejects %o", (invalid, message) => {
+    const create = () => createKeyspace({ ...minimalSettings, ...invalid } as KeyspaceSettings);
+    expect(create).toThrow(ClusterError);
+    expect(create).toThrow(expect.objectContaining({ code: "CLUSTER_SETTINGS" }));
+    expect(create).toThrow(message);
   });
 });

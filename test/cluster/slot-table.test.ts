@@ -7,14 +7,14 @@ describe("a slot table", () => {
     const random = new Random(1);
     const table = new SlotTable<number>(1 + random.nextBelow(2 ** 32));
     const model = new Map<number, number>();
-    const given = new Set<number>();
+    const issued = new Set<number>();
     for (let step = 0; step < 20_000; step++) {
       const open = [...model.keys()];
       const number = open[random.nextBelow(Math.max(1, open.length))];
       if (number === undefined || (model.size < 40 && random.nextBelow(2) === 0)) {
         const next = table.reserve();
-        expect(given.has(next)).toBe(false);
-        given.add(next);
+        expect(issued.has(next)).toBe(false);
+        issued.add(next);
         table.set(next, step);
         model.set(next, step);
       } else {

@@ -7,33 +7,33 @@ import { engineNames, loadEngine } from "../../engines/registry.ts";
 
 const page = fs.readFileSync("docs/engines.md", "utf8");
 const [, section] = /^## What each engine can do$([\s\S]*?)^## /m.exec(page)!;
-const [head, , ...rows] = section!
+const [header, , ...rows] = section!
   .split("\n")
   .filter((line) => line.startsWith("|"))
   .map((line) => line.split("|").slice(1, -1));
 
-const yes = (has: boolean) => (has ? "yes" : "no");
-const count = (bytes: number) => bytes.toLocaleString("en");
+const formatYesNo = (has: boolean) => (has ? "yes" : "no");
+const formatNumber = (bytes: number) => bytes.toLocaleString("en");
 
 /** Returns the expected cells of an engine's column, from top to bottom. */
-function cellsOf(supports: Capabilities): string[] {
+function formatExpectedCells(supports: Capabilities): string[] {
   const { durability, minKeyBytes, maxKeyBytes } = supports;
   return [
     durability.includes("memory") ? "all" : "all but `memory`",
-    `${minKeyBytes} to ${count(maxKeyBytes)}`,
-    yes(supports.verifiesReads),
-    yes(supports.verify),
-    yes(supports.snapshot),
-    yes(supports.checkpoint),
-    yes(supports.compact),
+    `${minKeyBytes} to ${formatNumber(maxKeyBytes)}`,
+    formatYesNo(supports.verifiesReads),
+    formatYesNo(supports.verify),
+    formatYesNo(supports.snapshot),
+    formatYesNo(supports.checkpoint),
+    formatYesNo(supports.compact),
     { all: "all", readers: "one", none: "cannot be shared" }[supports.threads ?? "none"],
   ];
 }
 
 test.each(engineNames().filter((name) => name !== "null"))("the docs match %s", async (name) => {
-  const column = head!.findIndex((cell) => cell.includes(`\`${name}\``));
+  const column = header!.findIndex((cell) => cell.includes(`\`${name}\``));
   const { supports } = await loadEngine(name);
-  expect(rows.map((cells) => cells[column]!.trim())).toEqual(cellsOf(supports));
+  expect(rows.map((cells) => cells[column]!.trim())).toEqual(formatExpectedCells(supports));
   const { scan, scanIsolation, atomicBatch, maxValueBytes } = supports;
   expect({ scan, scanIsolation, atomicBatch, maxValueBytes }).toEqual({
     scan: true,

@@ -28,22 +28,22 @@ const KINDS =
 const CODE = new RegExp(`["'\`]((?:${KINDS})_[A-Z_]+)["'\`]`, "g");
 const FOLDERS = ["engines", "cluster", "workloads", "reports", "bench"];
 
-function codesOf(text: string): string[] {
+function findCodes(text: string): string[] {
   return [...text.matchAll(CODE)].map(([, code]) => code!);
 }
 
-function codesOfSources(): string[] {
+function findCodesInSources(): string[] {
   const files = FOLDERS.flatMap((folder) =>
     fs
       .readdirSync(path.join(ROOT, folder), { recursive: true, encoding: "utf8" })
       .filter((name) => name.endsWith(".ts"))
       .map((name) => path.join(ROOT, folder, name)),
   );
-  return [...new Set(files.flatMap((file) => codesOf(fs.readFileSync(file, "utf8"))))].sort();
+  return [...new Set(files.flatMap((file) => findCodes(fs.readFileSync(file, "utf8"))))].sort();
 }
 
 /** Returns the cells of a table's rows, without its header. */
-function tableRows(markdown: string, heading: string): string[][] {
+function readTableRows(markdown: string, heading: string): string[][] {
   const section = markdown.split(`\n## ${heading}\n`)[1]?.split("\n## ")[0] ?? "";
   const rows = section.split("\n").filter((line) => line.startsWith("|"));
   return rows.slice(2).map((row) =>
@@ -54,7 +54,7 @@ function tableRows(markdown: string, heading: string): string[][] {
   );
 }
 
-function thrown(code: string): Error {
+function createError(code: string): Error {
   if (code.startsWith("ENGINE_")) return new EngineError(code as EngineErrorCode, "x");
   if (code.startsWith("WORKLOAD_")) return new WorkloadError(code as WorkloadErrorCode, "x");
   if (code.startsWith("REPORT_")) return new ReportError(code as ReportErrorCode, "x");
@@ -71,25 +71,25 @@ function thrown(code: string): Error {
 }
 
 const page = fs.readFileSync(path.join(ROOT, "docs", "errors.md"), "utf8");
-const rows = tableRows(page, "Codes");
-const listed = rows.map(([code]) => codesOf(code!)[0] ?? `no code in ${code}`);
+const rows = readTableRows(page, "Codes");
+const listed = rows.map(([code]) => findCodes(code!)[0] ?? `no code in ${code}`);
 
 describe("the table of error codes", () => {
   test("lists every code in the sources exactly once, and no other", () => {
-    expect([...listed].sort()).toEqual(codesOfSources());
+    expect([...listed].sort()).toEqual(findCodesInSources());
   });
 
   test.each(rows)("%s has a cause, advice and the correct exit code", (code, ...cells) => {
-    const [when, what, exit] = cells;
+    const [cause, advice, exit] = cells;
     expect(cells).toHaveLength(3);
-    expect(when).toMatch(/\.$/);
-    expect(what).toMatch(/\.$/);
-    expect(Number(exit)).toBe(toFailure(thrown(codesOf(code!)[0]!)).exit);
+    expect(cause).toMatch(/\.$/);
+    expect(advice).toMatch(/\.$/);
+    expect(Number(exit)).toBe(toFailure(createError(findCodes(code!)[0]!)).exit);
   });
 });
 
 test("the table of exit codes lists every exit code", () => {
-  const exits = tableRows(page, "Exit codes").map(([exit]) => Number(exit));
+  const exits = readTableRows(page, "Exit codes").map(([exit]) => Number(exit));
   expect(exits).toEqual(Object.values(Exit).sort((a, b) => a - b));
 });
 

@@ -6,18 +6,18 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { cli } from "../bench/cli/run-cli.ts";
-import { allDown, up } from "../support/cluster.ts";
+import { clusterUp, stopAllClusters } from "../support/cluster.ts";
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const read = (name: string) => fs.readFileSync(path.join(ROOT, name), "utf8");
 const pages = ["README.md", "docs/own-engine.md", "docs/level.md"].map(read).join("\n");
 
 test("the output folders of the examples are in .gitignore", () => {
-  const typed = pages
+  const commands = pages
     .split("\n")
     .filter((line) => /^(?: {4}|\|)/.test(line))
     .join("\n");
-  const folders = [...typed.matchAll(/--(?:dir|out) ([^\s`]+)/g)].map(([, dir]) => dir!);
+  const folders = [...commands.matchAll(/--(?:dir|out) ([^\s`]+)/g)].map(([, dir]) => dir!);
   expect(folders).toContain("data");
   const rules = read(".gitignore").split("\n");
   for (const each of folders) expect(rules).toContain(`${each.split("/")[0]}/`);
@@ -59,16 +59,17 @@ test("the program in docs/level.md can read the statistics of each built-in engi
 
 /** Runs a program from the docs in a temp directory, importing ringbench from the sources. */
 function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
-  const here = (file: string) => JSON.stringify(new URL(`../../${file}`, import.meta.url).href);
+  const toQuotedUrl = (file: string) =>
+    JSON.stringify(new URL(`../../${file}`, import.meta.url).href);
   const text = code
-    .replaceAll('"ringbench"', here("engines/public.ts"))
-    .replaceAll('"ringbench/cluster"', here("bench/stores/cluster-public.ts"))
-    .replaceAll('"ringbench/conformance"', here("engines/conformance/suite.ts"))
-    .replaceAll('"ringbench/random"', here("workloads/random.ts"));
+    .replaceAll('"ringbench"', toQuotedUrl("engines/public.ts"))
+    .replaceAll('"ringbench/cluster"', toQuotedUrl("bench/stores/cluster-public.ts"))
+    .replaceAll('"ringbench/conformance"', toQuotedUrl("engines/conformance/suite.ts"))
+    .replaceAll('"ringbench/random"', toQuotedUrl("workloads/random.ts"));
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
     // The null engine is the fastest to run the conformance suite on.
-    const engine = `export { nullModule as engine } from ${here("engines/null/null.ts")};\n`;
+    const engine = `export { nullModule as engine } from ${toQuotedUrl("engines/null/null.ts")};\n`;
     fs.writeFileSync(path.join(dir, "mine.ts"), engine);
     fs.writeFileSync(path.join(dir, "program.ts"), text);
     const { stdout, stderr } = spawnSync(process.execPath, ["program.ts"], {
@@ -82,35 +83,35 @@ function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
   }
 }
 
-const programsIn = (page: string) => {
+const listPrograms = (page: string) => {
   return [...read(page).matchAll(/```ts\n([\s\S]*?)```/g)].map(([, code]) => code!);
 };
 
 test("the programs in docs/programs.md query a cluster and embed one", async () => {
-  const [client, nodes] = programsIn("docs/programs.md");
+  const [client, nodes] = listPrograms("docs/programs.md");
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
-    const { address, exit, err } = await up(dir, "--nodes", "1");
+    const { address, exit, err } = await clusterUp(dir, "--nodes", "1");
     expect(exit, err).toBeUndefined();
     expect(runProgram(client!, { RINGBENCH_CLUSTER: address })).toBe("[ 'hello' ]\n");
     expect(runProgram(nodes!)).toBe("1\n");
   } finally {
-    await allDown();
+    await stopAllClusters();
     fs.rmSync(dir, { recursive: true });
   }
 });
 
 test("the program in docs/engines.md writes in one thread and reads in another", () => {
-  const [code] = programsIn("docs/engines.md");
+  const [code] = listPrograms("docs/engines.md");
   expect(runProgram(code!)).toBe("hello\n");
 });
 
 test("the program in docs/own-engine.md runs the conformance suite", () => {
-  const [code] = programsIn("docs/own-engine.md");
+  const [code] = listPrograms("docs/own-engine.md");
   expect(runProgram(code!)).toMatch(/^errors: .*\n[\s\S]*\n0 \[\]\n$/);
 });
 
 test("the program in docs/ring.md plans a ring and finds the replicas of a key", () => {
-  const [code] = programsIn("docs/ring.md");
+  const [code] = listPrograms("docs/ring.md");
   expect(runProgram(code!)).toMatch(/^2 16 0\n\[ 'n\d', 'n\d' \] \[\]\n$/);
 });

@@ -8,27 +8,32 @@ import { SETTINGS } from "../../bench/spec/table.ts";
 import { STORE_TARGETS, type TargetKind } from "../../bench/spec/targets.ts";
 
 const PAGE = fileURLToPath(new URL("../../docs/experiments.md", import.meta.url));
-const HEAD = "| setting | target | default | meaning |\n|---|---|---|---|\n";
+const HEADER = "| setting | target | default | meaning |\n|---|---|---|---|\n";
 
-function rowOf({ path, text, default: value = "", targets }: (typeof SETTINGS)[number]): string {
+function formatRow({
+  path,
+  text,
+  default: value = "",
+  targets,
+}: (typeof SETTINGS)[number]): string {
   const linked = text.replace(/\bdocs\/([\w-]+)\.md/g, "[$1]($1.md)");
-  return `| \`${path}\` | ${whichOf(targets)} | ${value} | ${linked} |\n`;
+  return `| \`${path}\` | ${formatTargets(targets)} | ${value} | ${linked} |\n`;
 }
 
 /**
  * Lists the targets that support a setting or, if that list is shorter, the targets that do not.
  * Targets without a store are never listed as exceptions.
  */
-function whichOf(targets: readonly TargetKind[] = STORE_TARGETS): string {
-  const others = STORE_TARGETS.filter((each) => !targets.includes(each));
-  if (others.length === 0) return "";
-  return others.length < targets.length ? `not ${others.join(", ")}` : targets.join(", ");
+function formatTargets(targets: readonly TargetKind[] = STORE_TARGETS): string {
+  const unsupported = STORE_TARGETS.filter((each) => !targets.includes(each));
+  if (unsupported.length === 0) return "";
+  return unsupported.length < targets.length ? `not ${unsupported.join(", ")}` : targets.join(", ");
 }
 
 test("docs/experiments.md lists every setting as it is declared", async () => {
   const page = fs.readFileSync(PAGE, "utf8");
-  const [before, after] = page.split(HEAD);
-  const rows = SETTINGS.filter(({ isGroup }) => !isGroup).map(rowOf);
+  const [before, after] = page.split(HEADER);
+  const rows = SETTINGS.filter(({ isGroup }) => !isGroup).map(formatRow);
   const rest = after!.replace(/^(?:\|.*\n)*/, "");
-  await expect([before, HEAD, ...rows, rest].join("")).toMatchFileSnapshot(PAGE);
+  await expect([before, HEADER, ...rows, rest].join("")).toMatchFileSnapshot(PAGE);
 });

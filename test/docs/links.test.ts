@@ -17,15 +17,15 @@ interface Packed {
 }
 
 /** Returns the files that npm would pack, except for `dist/`, which is not built here. */
-function packedFiles(): Set<string> {
-  const words = ["pack", "--dry-run", "--json", "--ignore-scripts"];
-  const [tarball] = JSON.parse(execFileSync("npm", words, { cwd: ROOT, encoding: "utf8" })) as [
+function listPackedFiles(): Set<string> {
+  const args = ["pack", "--dry-run", "--json", "--ignore-scripts"];
+  const [tarball] = JSON.parse(execFileSync("npm", args, { cwd: ROOT, encoding: "utf8" })) as [
     Packed,
   ];
   return new Set(tarball.files.map((file) => file.path));
 }
 
-const packed = packedFiles();
+const packed = listPackedFiles();
 const isPacked = (target: string) =>
   packed.has(target) || [...packed].some((file) => file.startsWith(`${target}/`));
 const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
@@ -34,7 +34,7 @@ const read = (file: string) => fs.readFileSync(path.join(ROOT, file), "utf8");
  * Returns a page's heading anchors as GitHub derives them: lower case, with dashes for spaces and
  * without punctuation.
  */
-function anchorsOf(page: string): Set<string> {
+function listAnchors(page: string): Set<string> {
   const headings = [...read(page).matchAll(/^#+ (.*)$/gm)].map(([, title]) => title!);
   return new Set(
     headings.map((title) =>
@@ -58,7 +58,7 @@ test("no page in the package has a broken link", () => {
       .filter((link) => {
         const [file = "", anchor] = link.split("#");
         const target = file === "" ? page : path.join(path.dirname(page), file);
-        return !isPacked(target) || (anchor !== undefined && !anchorsOf(target).has(anchor));
+        return !isPacked(target) || (anchor !== undefined && !listAnchors(target).has(anchor));
       })
       .map((link) => `${page}: ${link}`),
   );
@@ -78,7 +78,7 @@ test("every page that the program mentions is in the package", () => {
 });
 
 test("help refers to docs by a path that is valid from the working directory", async () => {
-  const home = process.cwd();
+  const originalCwd = process.cwd();
   try {
     process.chdir(path.join(ROOT, "test"));
     const { out } = await cli("gate", "--help");
@@ -86,6 +86,6 @@ test("help refers to docs by a path that is valid from the working directory", a
     process.chdir(ROOT);
     expect((await cli("gate", "--help")).out).toContain("in CI: docs/gate.md.");
   } finally {
-    process.chdir(home);
+    process.chdir(originalCwd);
   }
 });

@@ -43,7 +43,7 @@ const profileRows = modules.flatMap((module) =>
 );
 
 /** Replaces the rows of the table whose header line starts with `header`. */
-function withRows(text: string, header: string, cells: readonly string[][]): string {
+function replaceTableRows(text: string, header: string, cells: readonly string[][]): string {
   const lines = text.split("\n");
   const first = lines.findIndex((line) => line.startsWith(header)) + 2;
   expect(first, header).toBeGreaterThan(1);
@@ -53,8 +53,12 @@ function withRows(text: string, header: string, cells: readonly string[][]): str
   return lines.toSpliced(first, lines.indexOf("", first) - first, ...written).join("\n");
 }
 
-const withSettings = withRows(fs.readFileSync(PAGE, "utf8"), "| engine | setting |", settingRows);
-const page = withRows(withSettings, "| engine | profile |", profileRows);
+const withSettings = replaceTableRows(
+  fs.readFileSync(PAGE, "utf8"),
+  "| engine | setting |",
+  settingRows,
+);
+const page = replaceTableRows(withSettings, "| engine | profile |", profileRows);
 const rows = [
   ...withSettings.split("\n## ")[0]!.matchAll(/^\| `(\w+)` \| `(\w+)` \| ([^|]*?) \|/gm),
 ];
@@ -67,7 +71,7 @@ test("the tables match the declarations (update: `npm run -s settings:record`)",
  * Returns the settings that an engine lists when it rejects an unknown one, or undefined if the
  * engine's package is not installed.
  */
-async function settingsOf(engine: string): Promise<string[] | undefined> {
+async function listAcceptedSettings(engine: string): Promise<string[] | undefined> {
   const settings = { noSuchSetting: 1 };
   const error = await inTempDir((dir) =>
     openEngine(engine, { dir, settings }).catch((thrown: unknown) => thrown),
@@ -81,8 +85,8 @@ async function settingsOf(engine: string): Promise<string[] | undefined> {
 }
 
 test.each(engineNames())("the docs list the settings of %s", async (engine) => {
-  const listed = rows.filter(([, of]) => of === engine).map(([, , name]) => name!);
-  const actual = await settingsOf(engine);
+  const listed = rows.filter(([, owner]) => owner === engine).map(([, , name]) => name!);
+  const actual = await listAcceptedSettings(engine);
   if (actual !== undefined) expect(listed.sort()).toEqual(actual.sort());
 });
 
@@ -90,7 +94,7 @@ test.each(engineNames())("the docs list the settings of %s", async (engine) => {
  * Parses a documented default such as `4 KiB`, `10,000` or `true`. Returns undefined for a default
  * that depends on other settings.
  */
-function defaultIn(name: string, text: string): unknown {
+function parseDefault(name: string, text: string): unknown {
   const plain = text.replaceAll("`", "").replaceAll(",", "");
   return /^[\d.]+( [KMG]iB)?$|^true$|^false$/.test(plain)
     ? parseEngineSetting(name, plain.replace(" ", ""))
@@ -99,10 +103,10 @@ function defaultIn(name: string, text: string): unknown {
 
 test.each(engineNames())("the docs have the defaults of %s", async (engine) => {
   const defaults = (await loadEngine(engine)).defaults?.(CACHE_BYTES) ?? {};
-  const listed = rows.filter(([, of]) => of === engine);
+  const listed = rows.filter(([, owner]) => owner === engine);
   expect(Object.keys(defaults).sort()).toEqual(listed.map(([, , name]) => name!).sort());
   for (const [, , name, text] of listed) {
-    const value = defaultIn(name!, text!);
+    const value = parseDefault(name!, text!);
     if (value !== undefined) expect({ [name!]: defaults[name!] }).toEqual({ [name!]: value });
   }
 });

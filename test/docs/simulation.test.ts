@@ -9,7 +9,7 @@ const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ npm run -s ringbench -- (.+)\n((?: {
   ([, command, output]) => ({ command: command!, output: output! }),
 );
 
-const withoutTimes = (text: string): string =>
+const stripTimings = (text: string): string =>
   text.replace(/ in [\d.]+ s| \(\S+ per second\)/g, "");
 
 test("the page shows a digest", () => {
@@ -18,8 +18,8 @@ test("the page shows a digest", () => {
 
 test.each(EXAMPLES)("$command", async ({ command, output }) => {
   const { out } = await cli(...command.split(" "));
-  for (const line of withoutTimes(output).trim().split(/\n */)) {
+  for (const line of stripTimings(output).trim().split(/\n */)) {
     const start = line.endsWith("...") ? line.slice(0, -3) : `${line}\n`;
-    expect(`\n${withoutTimes(out)}`).toContain(`\n${start}`);
+    expect(`\n${stripTimings(out)}`).toContain(`\n${start}`);
   }
 });

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import { describe, expect, test } from "vitest";
 import { PATTERNS } from "../../workloads/catalogue.ts";
-import { named } from "../workloads/patterns/patterns.ts";
+import { createTestWorkload } from "../workloads/patterns/patterns.ts";
 
 const page = fs.readFileSync("docs/workloads.md", "utf8");
 
@@ -11,7 +11,7 @@ describe.each(PATTERNS.map(({ name }) => name))("%s", (name) => {
   test("is documented with its properties", () => {
     expect(page).toContain(`| \`${name}\` |`);
     if (name === "mixgraph" || name === "trace") return;
-    const { valuesize, ...others } = named(name).properties;
+    const { valuesize, ...others } = createTestWorkload(name).properties;
     expect(valuesize).toBeDefined();
     const rows = page.split("\n").filter((row) => row.startsWith("| "));
     for (const [property, value] of Object.entries(others)) {

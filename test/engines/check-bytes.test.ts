@@ -13,9 +13,9 @@ const owners = new OwnerThreads();
 afterAll(() => owners.end());
 
 const KEY = Buffer.from("key");
-const WRONG = ["ann", "", 7, null, [1, 2], new Uint16Array(2), new ArrayBuffer(2)] as never[];
+const NON_BYTES = ["ann", "", 7, null, [1, 2], new Uint16Array(2), new ArrayBuffer(2)] as never[];
 const OPERATION = { type: "put", key: KEY, value: KEY };
-const NOT_BATCHES = [[OPERATION], OPERATION, new Map([[KEY, KEY]]), undefined] as never[];
+const NON_BATCHES = [[OPERATION], OPERATION, new Map([[KEY, KEY]]), undefined] as never[];
 
 /** Returns a user-defined batch, which does not validate its operations. */
 function makeBatch(key: Uint8Array, value: Uint8Array): Batch {
@@ -23,43 +23,43 @@ function makeBatch(key: Uint8Array, value: Uint8Array): Batch {
   return { count: 1, byteLength: 6, forEach } as Batch;
 }
 
-function listCalls(engine: Engine, wrong: never): Record<string, () => unknown> {
+function listCalls(engine: Engine, invalid: never): Record<string, () => unknown> {
   return {
-    get: () => engine.get(wrong),
-    getMany: () => engine.getMany([KEY, wrong]),
-    "key of put": () => engine.put(wrong, KEY),
-    "value of put": () => engine.put(KEY, wrong),
+    get: () => engine.get(invalid),
+    getMany: () => engine.getMany([KEY, invalid]),
+    "key of put": () => engine.put(invalid, KEY),
+    "value of put": () => engine.put(KEY, invalid),
     "put without a value": () => engine.put(KEY, undefined as never),
-    delete: () => engine.delete(wrong),
-    "key of batch": () => engine.batch(makeBatch(wrong, KEY)),
-    "value of batch": () => engine.batch(makeBatch(KEY, wrong)),
-    "scan gt": () => engine.scan({ gt: wrong }),
-    "scan gte with limit 1": () => engine.scan({ gte: wrong, limit: 1 }),
-    "scan lt": () => engine.scan({ lt: wrong }),
-    "scan lte": () => engine.scan({ lte: wrong }),
+    delete: () => engine.delete(invalid),
+    "key of batch": () => engine.batch(makeBatch(invalid, KEY)),
+    "value of batch": () => engine.batch(makeBatch(KEY, invalid)),
+    "scan gt": () => engine.scan({ gt: invalid }),
+    "scan gte with limit 1": () => engine.scan({ gte: invalid, limit: 1 }),
+    "scan lt": () => engine.scan({ lt: invalid }),
+    "scan lte": () => engine.scan({ lte: invalid }),
   };
 }
 
-const REFUSED = { code: "ENGINE_TYPE", message: expect.stringContaining("Buffer.from") };
+const TYPE_ERROR = { code: "ENGINE_TYPE", message: expect.stringContaining("Buffer.from") };
 
 describe.each(engineNames())("%s", (name) => {
-  test.each(["owner", "attached"])("rejects non-byte input in the %s thread", async (who) => {
+  test.each(["owner", "attached"])("rejects non-byte input in the %s thread", async (thread) => {
     await inTempDir(async (dir) => {
       const module = await loadEngine(name);
       const options = completeOptions({ dir });
-      const engine = await (who === "owner"
+      const engine = await (thread === "owner"
         ? module.open(options)
         : owners.attach(module, options));
       try {
-        for (const wrong of WRONG) {
-          for (const [what, call] of Object.entries(listCalls(engine, wrong))) {
-            await expect((async () => call())(), `${what}: ${wrong}`).rejects.toMatchObject(
-              REFUSED,
+        for (const invalid of NON_BYTES) {
+          for (const [label, call] of Object.entries(listCalls(engine, invalid))) {
+            await expect((async () => call())(), `${label}: ${invalid}`).rejects.toMatchObject(
+              TYPE_ERROR,
             );
           }
         }
-        for (const wrong of NOT_BATCHES) {
-          await expect((async () => engine.batch(wrong))()).rejects.toMatchObject({
+        for (const invalid of NON_BATCHES) {
+          await expect((async () => engine.batch(invalid))()).rejects.toMatchObject({
             code: "ENGINE_TYPE",
             message: expect.stringContaining("must be a WriteBatch"),
           });
@@ -77,10 +77,10 @@ describe.each(engineNames())("%s", (name) => {
 
 test("a WriteBatch rejects non-byte input, and stays unchanged", () => {
   const batch = new WriteBatch();
-  for (const wrong of WRONG) {
-    expect(() => batch.put(wrong, KEY)).toThrow(expect.objectContaining(REFUSED));
-    expect(() => batch.put(KEY, wrong)).toThrow(expect.objectContaining(REFUSED));
-    expect(() => batch.delete(wrong)).toThrow(expect.objectContaining(REFUSED));
+  for (const invalid of NON_BYTES) {
+    expect(() => batch.put(invalid, KEY)).toThrow(expect.objectContaining(TYPE_ERROR));
+    expect(() => batch.put(KEY, invalid)).toThrow(expect.objectContaining(TYPE_ERROR));
+    expect(() => batch.delete(invalid)).toThrow(expect.objectContaining(TYPE_ERROR));
   }
   expect([batch.count, batch.byteLength]).toEqual([0, 0]);
 });

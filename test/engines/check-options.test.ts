@@ -23,14 +23,14 @@ test.each<[object, string]>([
   [{ durablity: "sync" }, "did you mean durability?"],
   [{ cache_bytes: 1 }, "did you mean cacheBytes?"],
   [{ setitngs: {} }, "did you mean settings?"],
-])("openEngine and RingbenchLevel reject %o", async (wrong, text) => {
+])("openEngine and RingbenchLevel reject %o", async (invalidOptions, text) => {
   const fileSystem = new MemoryFileSystem();
-  const options = { fileSystem, ...wrong };
-  const refusal = { code: "ENGINE_OPTION", message: expect.stringContaining(text) };
-  await expect(openEngine("lsm", { dir, ...options })).rejects.toMatchObject(refusal);
+  const options = { fileSystem, ...invalidOptions };
+  const expectedError = { code: "ENGINE_OPTION", message: expect.stringContaining(text) };
+  await expect(openEngine("lsm", { dir, ...options })).rejects.toMatchObject(expectedError);
   for (const engine of ["lsm", await loadEngine("lsm")]) {
     await expect(new RingbenchLevel(dir, { engine, ...options }).open()).rejects.toMatchObject({
-      cause: { code: "LEVEL_INVALID_OPTION", cause: refusal },
+      cause: { code: "LEVEL_INVALID_OPTION", cause: expectedError },
     });
   }
   expect(fileSystem.existsSync(dir)).toBe(false);
@@ -39,8 +39,8 @@ test.each<[object, string]>([
 test.each([undefined, null, "data", {}, { dir: "" }, { dir: 1 }])(
   "openEngine rejects the options %o, which have no valid dir",
   async (options) => {
-    const refusal = { code: "ENGINE_OPTION", message: expect.stringContaining("option dir") };
-    await expect(openEngine("lsm", options as never)).rejects.toMatchObject(refusal);
+    const expectedError = { code: "ENGINE_OPTION", message: expect.stringContaining("option dir") };
+    await expect(openEngine("lsm", options as never)).rejects.toMatchObject(expectedError);
   },
 );
 

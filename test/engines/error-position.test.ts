@@ -48,10 +48,11 @@ beforeAll(() => {
   for (const [name, [text]] of Object.entries(MODULES)) {
     fs.writeFileSync(path.join(dir, name), text);
   }
-  const own = (name: string) => JSON.stringify(pathToFileURL(path.resolve("engines", name)).href);
+  const toQuotedUrl = (name: string) =>
+    JSON.stringify(pathToFileURL(path.resolve("engines", name)).href);
   const urls = Object.keys(MODULES).map((name) => [name, pathToFileURL(path.join(dir, name)).href]);
-  const script = `import { loadEngine } from ${own("registry.ts")};
-    import { findErrorPosition } from ${own("error-position.ts")};
+  const script = `import { loadEngine } from ${toQuotedUrl("registry.ts")};
+    import { findErrorPosition } from ${toQuotedUrl("error-position.ts")};
     const errors = {};
     for (const [name, url] of ${JSON.stringify(urls)}) {
       await loadEngine(url).catch(({ code, message, cause }) => {
@@ -71,11 +72,13 @@ afterAll(() => {
 
 test.each(Object.entries(MODULES))(
   "reports why and where %s fails to load",
-  (name, [, message, place]) => {
-    const { code, message: said, position } = errors[name]!;
+  (name, [, message, expectedPosition]) => {
+    const { code, message: actualMessage, position } = errors[name]!;
     const url = pathToFileURL(path.join(dir, name)).href;
     expect(code).toBe("ENGINE_UNAVAILABLE");
-    expect(said).toContain(`cannot load engine ${url}: ${message}; `);
-    expect(position).toBe(place === undefined ? undefined : path.join(dir, place));
+    expect(actualMessage).toContain(`cannot load engine ${url}: ${message}; `);
+    expect(position).toBe(
+      expectedPosition === undefined ? undefined : path.join(dir, expectedPosition),
+    );
   },
 );

@@ -29,14 +29,14 @@ const CODES: Readonly<Record<EngineErrorCode, true>> = {
   ENGINE_UNKNOWN: true,
   ENGINE_CLOSED: true,
 };
-const CURE = /\w; \w.{10,}$/;
+const ADVICE = /\w; \w.{10,}$/;
 
 test.each(Object.keys(CODES) as EngineErrorCode[])("%s gets advice exactly once", (code) => {
   const { message } = new EngineError(code, "what went wrong");
-  expect(message).toMatch(CURE);
+  expect(message).toMatch(ADVICE);
   expect(new EngineError(code, message).message).toBe(message);
-  const own = "what went wrong; some specific advice";
-  expect(new EngineError(code, own).message).toBe(own);
+  const withAdvice = "what went wrong; some specific advice";
+  expect(new EngineError(code, withAdvice).message).toBe(withAdvice);
 });
 
 describe("the error for a full disk", () => {
@@ -77,29 +77,29 @@ test.each(engineNames())("%s gives advice for an oversized key and a missing sto
         (thrown) => thrown,
       );
       expect(error.code).toBe("ENGINE_LIMIT");
-      expect(error.message).toMatch(CURE);
+      expect(error.message).toMatch(ADVICE);
     }
     await engine.close();
     const missing = openEngine(name, { dir: `${dir}/none`, errorIfMissing: true });
     if (!engine.supports.persistent) return missing.then((other) => other.close());
     await expect(missing).rejects.toMatchObject({
       code: "ENGINE_NOT_FOUND",
-      message: expect.stringMatching(CURE),
+      message: expect.stringMatching(ADVICE),
     });
   }),
 );
 
 describe("an operating system error", () => {
-  const advise = (code: string) =>
+  const getAdvice = (code: string) =>
     ioError(Object.assign(new Error("failed"), { code }), "cannot").message.split("; ")[1];
 
   it("has distinct advice for each errno code", () => {
     const codes = `EMFILE ENFILE ENOSPC EDQUOT EFBIG EACCES EPERM EROFS ENOENT EEXIST ENOTDIR EISDIR
       ENOTEMPTY ENAMETOOLONG ELOOP EXDEV EMLINK EIO ENXIO ENODEV ESTALE ETIMEDOUT ENOTCONN ENOLCK
       ENOMEM EBUSY ETXTBSY EAGAIN EINTR EBADF EINVAL ENOTSUP ENOSYS UNKNOWN`.split(/\s+/);
-    expect(new Set(codes.map(advise)).size).toBe(codes.length);
-    expect(advise("EMFILE")).toContain("ulimit -n");
-    expect(advise("EFBIG")).toContain("ulimit -f");
+    expect(new Set(codes.map(getAdvice)).size).toBe(codes.length);
+    expect(getAdvice("EMFILE")).toContain("ulimit -n");
+    expect(getAdvice("EFBIG")).toContain("ulimit -f");
   });
 
   it.each([
@@ -110,7 +110,7 @@ describe("an operating system error", () => {
     ["EACCES", "EACCES: permission denied, open '/d/7.sst'"],
   ])("gets the advice for %s when only the message identifies it", (code, text) => {
     expect(convertNativeError(new Error(text), "put", "/d").message.split("; ")[1]).toBe(
-      advise(code),
+      getAdvice(code),
     );
   });
 });

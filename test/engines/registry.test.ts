@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { EngineError } from "../../engines/errors.ts";
 import { engineNames, loadEngine, openEngine } from "../../engines/registry.ts";
 
-const HONEST = path.join(import.meta.dirname, "conformance", "model-module.ts");
+const MODEL_MODULE = path.join(import.meta.dirname, "conformance", "model-module.ts");
 
 let root = "";
 let startDir = "";
@@ -20,7 +20,7 @@ afterAll(() => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-async function codeAndMessage(call: () => Promise<unknown>): Promise<[string, string]> {
+async function catchEngineError(call: () => Promise<unknown>): Promise<[string, string]> {
   try {
     await call();
   } catch (error) {
@@ -30,7 +30,7 @@ async function codeAndMessage(call: () => Promise<unknown>): Promise<[string, st
   throw new Error("nothing was thrown");
 }
 
-function moduleFile(name: string, source: string): string {
+function writeModule(name: string, source: string): string {
   const file = path.join(root, name);
   fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, source);
@@ -48,8 +48,8 @@ test("every built-in engine loads without its package, and has a name and versio
 
 describe("custom engine modules", () => {
   test("load from an absolute path, a URL or a relative path", async () => {
-    expect((await loadEngine(HONEST)).name).toBe("model");
-    expect((await loadEngine(pathToFileURL(HONEST).href)).name).toBe("model");
+    expect((await loadEngine(MODEL_MODULE)).name).toBe("model");
+    expect((await loadEngine(pathToFileURL(MODEL_MODULE).href)).name).toBe("model");
     process.chdir(import.meta.dirname);
     expect((await loadEngine("./conformance/model-module.ts")).name).toBe("model");
     expect((await loadEngine("conformance/model-module.ts")).name).toBe("model");
@@ -57,29 +57,32 @@ describe("custom engine modules", () => {
   });
 
   test("in TypeScript under node_modules are rejected with advice", () => {
-    const file = moduleFile("node_modules/examples/tiny.ts", "export const engine: object = {};\n");
+    const file = writeModule(
+      "node_modules/examples/tiny.ts",
+      "export const engine: object = {};\n",
+    );
     const program = `
       import { loadEngine } from "./engines/registry.ts";
       await loadEngine(${JSON.stringify(file)}).catch(({ message }) => console.log(message));
     `;
     // Load the module in a separate process, because vitest would strip the types.
-    const words = ["--input-type=module", "-e", program];
-    const { stdout } = spawnSync(process.execPath, words, { cwd: startDir, encoding: "utf8" });
+    const args = ["--input-type=module", "-e", program];
+    const { stdout } = spawnSync(process.execPath, args, { cwd: startDir, encoding: "utf8" });
     expect(stdout).toMatch(
       /; copy the file out of node_modules, or use its compiled JavaScript\n$/,
     );
   });
 
   test("with ES module syntax in a CommonJS project are rejected with advice", () => {
-    moduleFile("commonjs/package.json", '{"type": "commonjs"}');
+    writeModule("commonjs/package.json", '{"type": "commonjs"}');
     for (const text of ["export const engine = {};", 'import "node:fs";']) {
-      const file = moduleFile(`commonjs/engine-${text.length}.ts`, text);
+      const file = writeModule(`commonjs/engine-${text.length}.ts`, text);
       const program = `
         import { loadEngine } from "./engines/registry.ts";
         await loadEngine(${JSON.stringify(file)}).catch(({ message }) => console.log(message));
       `;
-      const words = ["--input-type=module", "-e", program];
-      const { stdout } = spawnSync(process.execPath, words, { cwd: startDir, encoding: "utf8" });
+      const args = ["--input-type=module", "-e", program];
+      const { stdout } = spawnSync(process.execPath, args, { cwd: startDir, encoding: "utf8" });
       expect(stdout).toMatch(/; set "type": "module" in package.json, or rename .* end in \.mts/);
     }
   });
@@ -95,26 +98,26 @@ describe("custom engine modules", () => {
     ].map((text, i) => {
       const base = JSON.stringify(path.resolve("engines/null/null.ts"));
       const engine = `{ ...require(${base}).nullModule, name: "e${i}" }`;
-      return moduleFile(`common/${i}.cjs`, `const engine = ${engine};\n${text}\n`);
+      return writeModule(`common/${i}.cjs`, `const engine = ${engine};\n${text}\n`);
     });
     const program = `
       import { loadEngine } from "./engines/registry.ts";
       for (const file of ${JSON.stringify(files)}) console.log((await loadEngine(file)).name);
     `;
     // Import the files with Node itself, because vitest exposes CommonJS exports differently.
-    const words = ["--input-type=module", "-e", program];
-    const { stdout, stderr } = spawnSync(process.execPath, words, { encoding: "utf8" });
+    const args = ["--input-type=module", "-e", program];
+    const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: "utf8" });
     expect(stdout || stderr).toBe("e0\ne1\ne2\ne3\ne4\n");
   });
 
   test("load by the name of a package installed in the working directory", async () => {
     const supports = JSON.stringify((await loadEngine("hashlog")).supports);
-    moduleFile(
+    writeModule(
       "node_modules/@somebody/their-engine/index.js",
       `exports.engine = { name: "theirs", description: "d", version: () => "1",
         supports: ${supports}, open: async () => ({}) };`,
     );
-    moduleFile("node_modules/@somebody/their-engine/package.json", "{}");
+    writeModule("node_modules/@somebody/their-engine/package.json", "{}");
     process.chdir(root);
     expect((await loadEngine("@somebody/their-engine")).name).toBe("theirs");
     process.chdir(startDir);
@@ -131,18 +134,18 @@ describe("custom engine modules", () => {
       "`supports.scan`",
     ],
   ])("that are invalid are rejected with the reason: %s", async (source, named) => {
-    const file = moduleFile(`bad-${Buffer.from(source).toString("hex").slice(-24)}.mjs`, source);
-    const [code, message] = await codeAndMessage(() => loadEngine(file));
+    const file = writeModule(`bad-${Buffer.from(source).toString("hex").slice(-24)}.mjs`, source);
+    const [code, message] = await catchEngineError(() => loadEngine(file));
     expect(code).toBe("ENGINE_UNKNOWN");
     expect(message).toContain(named);
     expect(message).not.toContain("\n");
   });
 
   test("that fail to load give a one-line ENGINE_UNAVAILABLE error", async () => {
-    const broken = moduleFile("broken.mjs", "throw new Error('first line\\nsecond line');");
-    const needy = moduleFile("needy.mjs", "import 'no-such-package-at-all';");
-    for (const file of [broken, needy]) {
-      const [code, message] = await codeAndMessage(() => loadEngine(file));
+    const broken = writeModule("broken.mjs", "throw new Error('first line\\nsecond line');");
+    const missingDependency = writeModule("needy.mjs", "import 'no-such-package-at-all';");
+    for (const file of [broken, missingDependency]) {
+      const [code, message] = await catchEngineError(() => loadEngine(file));
       expect(code).toBe("ENGINE_UNAVAILABLE");
       expect(message).not.toContain("\n");
     }
@@ -151,14 +154,14 @@ describe("custom engine modules", () => {
 
 test("the error for an unknown engine lists all known engines", async () => {
   for (const name of ["haslog", "constructor", "__proto__"]) {
-    const [code, message] = await codeAndMessage(() => loadEngine(name));
+    const [code, message] = await catchEngineError(() => loadEngine(name));
     expect(code).toBe("ENGINE_UNKNOWN");
     expect(message).toContain(`use one of ${engineNames().join(", ")}, or the path`);
   }
 });
 
 test("the error for a missing file shows the resolved path", async () => {
-  const [code, message] = await codeAndMessage(() => loadEngine("./not-there.ts"));
+  const [code, message] = await catchEngineError(() => loadEngine("./not-there.ts"));
   expect(code).toBe("ENGINE_UNKNOWN");
   expect(message).toContain(`no such file: ${path.resolve("not-there.ts")};`);
 });
@@ -167,11 +170,14 @@ test("openEngine applies defaults, and rejects an unsupported durability level",
   const engine = await openEngine("null", { dir: path.join(root, "null") });
   expect(engine.durability).toBe("os");
   await engine.close();
-  const own = await openEngine(HONEST, { dir: path.join(root, "own"), durability: "group" });
-  expect(own.durability).toBe("group");
-  await own.close();
+  const custom = await openEngine(MODEL_MODULE, {
+    dir: path.join(root, "own"),
+    durability: "group",
+  });
+  expect(custom.durability).toBe("group");
+  await custom.close();
   const dir = path.join(root, "refused");
-  const [code, message] = await codeAndMessage(() =>
+  const [code, message] = await catchEngineError(() =>
     openEngine("sqlite", { dir, durability: "memory" }),
   );
   expect(code).toBe("ENGINE_UNSUPPORTED");

@@ -6,10 +6,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { newDir } from "../bench/cli/new-dir.ts";
-import { olderNode } from "../skips/skips.ts";
+import { findOlderNode } from "../skips/skips.ts";
 
 /** Creates a clone whose only installed package is a `node` script with the given contents. */
-function cloneWith(nodeScript: string): string {
+function createCloneWithNode(nodeScript: string): string {
   const dir = fs.realpathSync(newDir());
   for (const file of ["package.json", "scripts/prepare.js"]) fs.cpSync(file, path.join(dir, file));
   fs.mkdirSync(path.join(dir, "node_modules/.bin"), { recursive: true });
@@ -31,8 +31,8 @@ function runAsNpm(dir: string, command: string, npmNode = process.execPath) {
 }
 
 const PREPARE: string = JSON.parse(fs.readFileSync("package.json", "utf8")).scripts.prepare;
-const failingWith = (message: string) => `#!/bin/sh\necho "${message}" >&2\nexit 127\n`;
-const NO_LIBATOMIC = failingWith(
+const makeFailingScript = (message: string) => `#!/bin/sh\necho "${message}" >&2\nexit 127\n`;
+const NO_LIBATOMIC = makeFailingScript(
   "node: error while loading shared libraries: libatomic.so.1: cannot open shared object file",
 );
 /** Running this fails with ENOENT, as a glibc binary does on Alpine. */
@@ -44,23 +44,23 @@ test.each([
   ["on Alpine", NO_LOADER, NEEDS_GLIBC],
   [
     "on Alpine with gcompat",
-    failingWith("Error loading shared library libatomic.so.1: No such file or directory"),
+    makeFailingScript("Error loading shared library libatomic.so.1: No such file or directory"),
     NEEDS_GLIBC,
   ],
   [
     "with an old glibc",
-    failingWith("node: libc.so.6: version GLIBC_2.28 not found"),
+    makeFailingScript("node: libc.so.6: version GLIBC_2.28 not found"),
     /version GLIBC_2\.28 not found; install Node 24 or later/,
   ],
   ["after a crash", "#!/bin/sh\nkill -KILL $$\n", /it terminated with SIGKILL; install Node 24/],
 ])("npm ci fails %s, with the cause and the fix", (_, nodeScript, advice) => {
-  const { status, lines } = runAsNpm(cloneWith(nodeScript), PREPARE);
+  const { status, lines } = runAsNpm(createCloneWithNode(nodeScript), PREPARE);
   expect({ status, lines }).toEqual({ status: 1, lines: [expect.stringMatching(advice)] });
   expect(lines[0]).toContain("ENGINE_UNAVAILABLE: the Node that npm installed cannot start");
 });
 
 test("npm ci prints nothing if the installed Node starts", () => {
-  const dir = cloneWith(`#!/bin/sh\nexec "${process.execPath}" "$@"\n`);
+  const dir = createCloneWithNode(`#!/bin/sh\nexec "${process.execPath}" "$@"\n`);
   expect(runAsNpm(dir, PREPARE)).toEqual({ status: 0, lines: [] });
 });
 
@@ -68,17 +68,17 @@ test("npm ci prints nothing if the installed Node starts", () => {
 const BY_SYSTEM_NODE = '"$npm_node_execpath" scripts/prepare.js';
 
 test("a recent system Node is used if the installed one cannot start", () => {
-  expect(runAsNpm(cloneWith(NO_LOADER), BY_SYSTEM_NODE)).toEqual({
+  expect(runAsNpm(createCloneWithNode(NO_LOADER), BY_SYSTEM_NODE)).toEqual({
     status: 0,
     lines: [expect.stringContaining(`so the system's Node ${process.versions.node} is used`)],
   });
 });
 
-const older = olderNode(process.env);
+const older = findOlderNode(process.env);
 test.skipIf(older === undefined)(
   "an old system Node is not used as a fallback (needs an older Node)",
   () => {
-    expect(runAsNpm(cloneWith(NO_LOADER), BY_SYSTEM_NODE, older)).toEqual({
+    expect(runAsNpm(createCloneWithNode(NO_LOADER), BY_SYSTEM_NODE, older)).toEqual({
       status: 1,
       lines: [expect.stringMatching(NEEDS_GLIBC)],
     });

@@ -12,8 +12,8 @@ import { EngineError } from "../../engines/errors.ts";
 import { openEngine } from "../../engines/public.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { startProgram } from "./program.ts";
-import { expectedRecords } from "./records.ts";
-import { RELEASES, unpack, writtenBy } from "./releases.ts";
+import { getExpectedRecords } from "./records.ts";
+import { listArchiveEntries, RELEASES, unpackRelease } from "./releases.ts";
 
 const WRITER = fileURLToPath(new URL("./write-store.ts", import.meta.url));
 
@@ -21,7 +21,7 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-promises-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Checks every record with `get`, and the set of keys with a scan. */
-async function expectWhole(name: string, dir: string): Promise<void> {
+async function expectIntact(name: string, dir: string): Promise<void> {
   const engine = await openEngine(name, { dir, errorIfMissing: true }).catch((error) => {
     // Skip an engine whose native package is not installed.
     if (error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE") return undefined;
@@ -29,7 +29,7 @@ async function expectWhole(name: string, dir: string): Promise<void> {
   });
   if (engine === undefined) return;
   const decoder = new TextDecoder();
-  for (const [key, value] of expectedRecords()) {
+  for (const [key, value] of getExpectedRecords()) {
     const found = await engine.get(new TextEncoder().encode(key));
     expect(found && decoder.decode(found)).toBe(value);
   }
@@ -39,7 +39,7 @@ async function expectWhole(name: string, dir: string): Promise<void> {
     for (let i = 0; i < chunk.count; i++) keys.push(decoder.decode(chunk.key(i)));
   }
   await cursor.close();
-  const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
+  const live = [...getExpectedRecords()].filter(([, value]) => value !== undefined);
   expect(keys).toEqual(live.map(([key]) => key).sort());
   await engine.close();
 }
@@ -47,9 +47,9 @@ async function expectWhole(name: string, dir: string): Promise<void> {
 async function expectReport(dir: string): Promise<string> {
   const out = `${dir}-again`;
   expect(await cli("report", dir, "--out", out)).toMatchObject({ exit: 0 });
-  const rowsOf = (folder: string) =>
+  const readRows = (folder: string) =>
     JSON.parse(fs.readFileSync(path.join(folder, "result.json"), "utf8")).rows;
-  expect(rowsOf(out)).toHaveLength(rowsOf(dir).length);
+  expect(readRows(out)).toHaveLength(readRows(dir).length);
   return fs.readFileSync(path.join(out, "report.html"), "utf8");
 }
 
@@ -133,8 +133,15 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     "an in-process cluster finds its records",
     async (dir) => {
       const store = ["--engine", "hashlog", "--nodes", "3", "--dir", dir];
-      const asked = ["--preset", "workloadc", "-p", "recordcount=50", "-p", "operationcount=200"];
-      const { exit, out } = await cli("ycsb", "run", ...store, ...asked);
+      const workload = [
+        "--preset",
+        "workloadc",
+        "-p",
+        "recordcount=50",
+        "-p",
+        "operationcount=200",
+      ];
+      const { exit, out } = await cli("ycsb", "run", ...store, ...workload);
       expect({ exit, out }).toEqual({ exit: 0, out: expect.stringContaining("Return=OK, 200") });
     },
   ],
@@ -167,13 +174,13 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
   const home = path.join(root, release.commit);
   beforeAll(() => {
     fs.mkdirSync(home);
-    unpack(release, home);
+    unpackRelease(release, home);
   });
 
-  const written = writtenBy(release);
+  const written = listArchiveEntries(release);
   const stores = written.filter((name) => /^stores\/[^/]+$/.test(name));
   test.each(stores)("%s is intact", async (name) => {
-    await expectWhole(path.basename(name).replace(/-.*/, ""), path.join(home, name));
+    await expectIntact(path.basename(name).replace(/-.*/, ""), path.join(home, name));
   });
 
   test.each([
@@ -182,27 +189,27 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
     ["lsm 3", { filter: "fuse" }],
   ])(
     "an lsm store stays readable while it is rewritten in format %s with %o",
-    async (newest, settings) => {
+    async (expectedFormat, settings) => {
       const dir = fs.mkdtempSync(path.join(home, "written-again-"));
       fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
-      const mark = () => fs.readFileSync(path.join(dir, "ENGINE"), "utf8");
-      const before = mark();
+      const readFormatMarker = () => fs.readFileSync(path.join(dir, "ENGINE"), "utf8");
+      const before = readFormatMarker();
       const engine = await openEngine("lsm", { dir, settings: { ...settings } });
-      expect(mark()).toBe(before);
+      expect(readFormatMarker()).toBe(before);
       // Overwrite only a tenth, so that most records are still those that the release wrote.
-      const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
+      const live = [...getExpectedRecords()].filter(([, value]) => value !== undefined);
       for (const [key, value] of live.filter((_, i) => i % 10 === 0)) {
         await engine.put(Buffer.from(key), Buffer.from(value!));
       }
       const compaction = engine.compact();
-      for (const [key, value] of expectedRecords()) {
+      for (const [key, value] of getExpectedRecords()) {
         const found = await engine.get(Buffer.from(key));
         expect(found === undefined ? undefined : Buffer.from(found).toString()).toBe(value);
       }
       await compaction;
       await engine.close();
-      expect(mark()).toContain(newest);
-      await expectWhole("lsm", dir);
+      expect(readFormatMarker()).toContain(expectedFormat);
+      await expectIntact("lsm", dir);
     },
   );
 
@@ -211,15 +218,15 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
   );
   test.each(policies)(
     "an lsm store stays intact while writes compact its old tables away: %o",
-    async (own) => {
+    async (policy) => {
       const dir = fs.mkdtempSync(path.join(home, "written-on-"));
       fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
       const old = fs.readdirSync(dir).filter((name) => name.endsWith(".sst"));
       expect(old).not.toEqual([]);
-      const settings = { ...own, memtableBytes: 65_536 };
+      const settings = { ...policy, memtableBytes: 65_536 };
       // Inline background work interleaves the compactions with the writes.
       const engine = await openEngine("lsm", { dir, settings, background: "inline" });
-      const live = [...expectedRecords()].filter(([, value]) => value !== undefined);
+      const live = [...getExpectedRecords()].filter(([, value]) => value !== undefined);
       for (let round = 0; old.some((name) => fs.existsSync(path.join(dir, name))); round++) {
         expect(round, "an old table was never compacted").toBeLessThan(1000);
         // Overwrite only a third, so that the rest are still those that the release wrote.
@@ -228,7 +235,7 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
         }
       }
       await engine.close();
-      await expectWhole("lsm", dir);
+      await expectIntact("lsm", dir);
     },
   );
 
@@ -248,5 +255,5 @@ test.each(["hashlog", "lsm", "memory"])("the program that writes to %s runs", as
   const dir = path.join(root, `written-${name}`);
   const program = spawnSync(process.execPath, [WRITER, name, dir], { stdio: "inherit" });
   expect(program.status).toBe(0);
-  await expectWhole(name, dir);
+  await expectIntact(name, dir);
 });

@@ -10,7 +10,7 @@ import * as level from "../../engines/level/level.ts";
 import * as lsm from "../../engines/lsm/policy.ts";
 import * as main from "../../engines/public.ts";
 import * as random from "../../workloads/random.ts";
-import { readFacts } from "../tidy/read-facts.ts";
+import { parseSourceFiles } from "../tidy/parse-source-files.ts";
 
 /** The modules in the `exports` of package.json. */
 const MODULES: Readonly<Record<string, object>> = {
@@ -32,7 +32,7 @@ export interface Exports {
 }
 
 /** Returns the exports of each entry point, keyed by its name in package.json. */
-export async function exportSurface(): Promise<Record<string, Exports>> {
+export async function readExportSurface(): Promise<Record<string, Exports>> {
   const { exports } = JSON.parse(fs.readFileSync("package.json", "utf8")) as {
     exports: Record<string, string | { default: string }>;
   };
@@ -40,15 +40,19 @@ export async function exportSurface(): Promise<Record<string, Exports>> {
   for (const [entry, target] of Object.entries(exports)) {
     if (typeof target === "string") continue;
     const source = target.default.replace("./dist/", "").replace(/\.js$/, ".ts");
-    const [facts] = readFacts(new Map([[source, fs.readFileSync(source, "utf8")]]));
+    const [moduleInfo] = parseSourceFiles(new Map([[source, fs.readFileSync(source, "utf8")]]));
     const module = MODULES[entry];
     if (module === undefined)
       throw new Error(`unknown entry point ${entry} in package.json; add it to MODULES`);
     // An export that does not exist at run time is a type.
     const values = Object.keys(module).sort();
-    const names = facts!.exports.map(({ name }) => name).sort();
+    const names = moduleInfo!.exports.map(({ name }) => name).sort();
     const types = names.filter((name) => !values.includes(name));
-    surface[entry] = { values, types, members: Object.entries(module).flatMap(membersOf).sort() };
+    surface[entry] = {
+      values,
+      types,
+      members: Object.entries(module).flatMap(listClassMembers).sort(),
+    };
   }
   return surface;
 }
@@ -57,12 +61,15 @@ export async function exportSurface(): Promise<Record<string, Exports>> {
  * Lists a class's methods, getters and setters, except for base-class hooks (names that begin with
  * `_`).
  */
-function membersOf([name, value]: [string, unknown]): string[] {
+function listClassMembers([name, value]: [string, unknown]): string[] {
   if (typeof value !== "function" || !/^class\b/.test(`${value}`)) return [];
-  const own = Object.getOwnPropertyNames(value.prototype).filter((one) => {
-    return one !== "constructor" && !one.startsWith("_");
+  const own = Object.getOwnPropertyNames(value.prototype).filter((member) => {
+    return member !== "constructor" && !member.startsWith("_");
   });
   const builtIn = ["length", "name", "prototype"];
-  const statics = Object.getOwnPropertyNames(value).filter((one) => !builtIn.includes(one));
-  return [...own.map((one) => `${name}.${one}`), ...statics.map((one) => `${name}.static.${one}`)];
+  const statics = Object.getOwnPropertyNames(value).filter((member) => !builtIn.includes(member));
+  return [
+    ...own.map((member) => `${name}.${member}`),
+    ...statics.map((member) => `${name}.static.${member}`),
+  ];
 }

@@ -13,9 +13,9 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-plans-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const engine = new CountingEngine(dir);
 
-async function compare(name: string, ...words: readonly string[]): Promise<void> {
-  const { exit, out, err } = await cli(...words, "--json");
-  if (out === "") throw new Error(`${words.join(" ")}: exit ${exit}: ${err}`);
+async function expectRecordedOutput(name: string, ...args: readonly string[]): Promise<void> {
+  const { exit, out, err } = await cli(...args, "--json");
+  if (out === "") throw new Error(`${args.join(" ")}: exit ${exit}: ${err}`);
   const document = JSON.parse(out.replaceAll(dir, "DIR"));
   await expectAsRecorded(name, { exit, document, stores: engine.take() });
 }
@@ -62,9 +62,9 @@ parts:
 test("`run` produces the recorded plan and rows", async () => {
   const file = path.join(dir, "experiment.yaml");
   fs.writeFileSync(file, PLANNED);
-  await compare("run-plan", "run", file, "--dry-run");
+  await expectRecordedOutput("run-plan", "run", file, "--dry-run");
   fs.writeFileSync(file, MEASURED);
-  await compare("run", "run", file, "--out", path.join(dir, "run"));
+  await expectRecordedOutput("run", "run", file, "--out", path.join(dir, "run"));
 });
 
 /** Ordered so that every record exists by the time readwhilewriting runs. */
@@ -76,22 +76,37 @@ const SIZES = ["--records", "40", "--operations", "100", "--dir", dir];
 
 test("engines --suite ycsb and the file that it saves produce the recorded rows", async () => {
   const file = path.join(dir, "saved.yaml");
-  const words = ["--engines", `${engine.file},null`, "--repeat", "2", "--save", file];
-  await compare("engines-ycsb", "engines", "--suite", "ycsb", ...words, ...SIZES);
-  await compare("engines-ycsb", "run", file, "--out", path.join(dir, "saved"));
+  const args = ["--engines", `${engine.file},null`, "--repeat", "2", "--save", file];
+  await expectRecordedOutput("engines-ycsb", "engines", "--suite", "ycsb", ...args, ...SIZES);
+  await expectRecordedOutput("engines-ycsb", "run", file, "--out", path.join(dir, "saved"));
 });
 
 test.each([
   ["patterns", "--engines", engine.file],
   ["db_bench", "--engines", engine.file, "--benchmarks", DB_BENCH],
-])("engines --suite %s produces the recorded rows", async (suite, ...more) => {
-  await compare(`engines-${suite}`, "engines", "--suite", suite, ...more, ...SIZES);
+])("engines --suite %s produces the recorded rows", async (suite, ...extraArgs) => {
+  await expectRecordedOutput(
+    `engines-${suite}`,
+    "engines",
+    "--suite",
+    suite,
+    ...extraArgs,
+    ...SIZES,
+  );
 });
 
 test("ycsb load and ycsb run produce the recorded rows", async () => {
   const store = ["--engine", engine.file, "--dir", path.join(dir, "ycsb")];
   const sizes = ["-p", "recordcount=40", "-p", "operationcount=100"];
-  for (const verb of ["load", "run"]) {
-    await compare(`ycsb-${verb}`, "ycsb", verb, ...store, "--preset", "workloada", ...sizes);
+  for (const phase of ["load", "run"]) {
+    await expectRecordedOutput(
+      `ycsb-${phase}`,
+      "ycsb",
+      phase,
+      ...store,
+      "--preset",
+      "workloada",
+      ...sizes,
+    );
   }
 });

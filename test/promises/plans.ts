@@ -5,10 +5,10 @@ import fs from "node:fs";
 import path from "node:path";
 import { type InspectOptions, inspect } from "node:util";
 import { expect } from "vitest";
-import { changedEngine } from "../support/changed-engine.ts";
+import { writeEngineVariant } from "../support/changed-engine.ts";
 
 /** Fields that depend on timing or on the machine. They are omitted at any depth. */
-const LEFT_OUT = new Set([
+const OMITTED_FIELDS = new Set([
   // Fields of the result.
   ...["command", "startedAt", "finishedAt", "environment", "answer", "choices", "compression"],
   "sessions",
@@ -27,7 +27,7 @@ const LEFT_OUT = new Set([
 ]);
 
 /** Fields that are also omitted for runs with a time limit. */
-const COUNTS = new Set(["operations", "succeeded", "perOperation", "cutShortOf"]);
+const COUNT_FIELDS = new Set(["operations", "succeeded", "perOperation", "cutShortOf"]);
 
 interface Recorded {
   readonly exit: number;
@@ -43,19 +43,19 @@ interface Recorded {
 export async function expectAsRecorded(name: string, recorded: Recorded): Promise<void> {
   const { exit, isTimed = false, stores } = recorded;
   const text = JSON.stringify(recorded.document, (key, value) => {
-    if (LEFT_OUT.has(key) || (isTimed && COUNTS.has(key))) return undefined;
+    if (OMITTED_FIELDS.has(key) || (isTimed && COUNT_FIELDS.has(key))) return undefined;
     return key === "notes" ? value.filter((note: string) => !note.includes("ops/s")) : value;
   });
   const { rows = [], runs = [], ...rest } = JSON.parse(text);
   const lines = [{ exit, stores, ...rest }, ...runs, ...rows].map((line) =>
-    inspect(line, ON_A_LINE),
+    inspect(line, ONE_LINE),
   );
   const file = path.resolve("test/promises/plans", `${name}.txt`);
   await expect(`${lines.join("\n")}\n`).toMatchFileSnapshot(file);
 }
 
 /** Prints an object on one line, with sorted keys because field order is irrelevant. */
-const ON_A_LINE: InspectOptions = {
+const ONE_LINE: InspectOptions = {
   sorted: true,
   compact: true,
   breakLength: Number.POSITIVE_INFINITY,
@@ -76,7 +76,7 @@ export class CountingEngine {
   constructor(dir: string) {
     this.#log = path.join(dir, "counted.txt");
     fs.writeFileSync(this.#log, "");
-    this.file = changedEngine(
+    this.file = writeEngineVariant(
       dir,
       "counting",
       `{ async open(options) {
@@ -108,7 +108,7 @@ export class CountingEngine {
   take(): { readonly opened: number; readonly loaded: number } {
     const lines = fs.readFileSync(this.#log, "utf8").split("\n");
     fs.writeFileSync(this.#log, "");
-    const count = (what: string) => lines.filter((line) => line === what).length;
+    const count = (event: string) => lines.filter((line) => line === event).length;
     return { opened: count("opened"), loaded: count("loaded") };
   }
 }

@@ -8,20 +8,20 @@ const MAIN = path.resolve("bench/cli/main.ts");
 
 export interface Program {
   /** The first chunk that the command wrote to stdout. */
-  readonly said: string;
+  readonly firstOutput: string;
   end(): Promise<void>;
 }
 
-export async function startProgram(cwd: string, ...words: readonly string[]): Promise<Program> {
-  const child = spawn(process.execPath, [MAIN, ...words], {
+export async function startProgram(cwd: string, ...args: readonly string[]): Promise<Program> {
+  const child = spawn(process.execPath, [MAIN, ...args], {
     cwd,
     stdio: ["ignore", "pipe", "inherit"],
   });
   const ended = once(child, "exit");
   const first = await Promise.race([once(child.stdout, "data"), ended]);
-  if (child.exitCode !== null) throw new Error(`${words.join(" ")}: exit ${child.exitCode}`);
+  if (child.exitCode !== null) throw new Error(`${args.join(" ")}: exit ${child.exitCode}`);
   return {
-    said: String(first[0]),
+    firstOutput: String(first[0]),
     end: async () => {
       child.kill("SIGINT");
       await ended;

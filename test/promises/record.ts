@@ -11,29 +11,32 @@ import path from "node:path";
 import { fileURLToPath } from "node:url";
 import { engineNames } from "../../engines/public.ts";
 import { runProgram } from "../support/run-program.ts";
-import { exportSurface } from "./exports.ts";
+import { readExportSurface } from "./exports.ts";
 import { startProgram } from "./program.ts";
-import { commandSurface, documentSurface } from "./surface.ts";
+import { readCommandSurface, readDocumentSurface } from "./surface.ts";
 
 const WRITER = fileURLToPath(new URL("./write-store.ts", import.meta.url));
 const FIRST_PORT = "7611";
 /** Files that ringbench never reads back: HTML pages, tables and informational logs. */
 const NEVER_READ = /\.(?:html|csv|hgrm)$|(?:choose|quorum)\/histograms\/|\/(?:log|LOG)$/;
 
-const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-record-"));
+const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-record-"));
 
 /** @param command the arguments, as an array or as one string that is split at spaces. */
-function run(command: string | readonly string[], exits: readonly number[] = [0]): string {
+function run(
+  command: string | readonly string[],
+  allowedExitCodes: readonly number[] = [0],
+): string {
   const { exit, out, err } = runProgram(
-    room,
+    tempDir,
     ...(typeof command === "string" ? command.split(" ") : command),
   );
-  if (!exits.includes(exit!)) throw new Error(`${command}: exit ${exit}\n${err}`);
+  if (!allowedExitCodes.includes(exit!)) throw new Error(`${command}: exit ${exit}\n${err}`);
   return out;
 }
 
 function writeStores(): void {
-  const store = (name: string) => path.join(room, "stores", name);
+  const store = (name: string) => path.join(tempDir, "stores", name);
   fs.mkdirSync(store(""));
   for (const name of engineNames().filter((each) => each !== "null")) {
     for (const [dir, ...end] of [[name], [`${name}-killed`, "killed"]]) {
@@ -49,9 +52,17 @@ function writeStores(): void {
 }
 
 async function writeNodes(): Promise<void> {
-  const nodes = await startProgram(room, "cluster", "up", "--dir", "nodes", "--port", FIRST_PORT);
-  const to = ["--cluster", `127.0.0.1:${FIRST_PORT}`];
-  for (let i = 1; i <= 8; i++) run(["put", `user${i}`, `value ${i}`, ...to]);
+  const nodes = await startProgram(
+    tempDir,
+    "cluster",
+    "up",
+    "--dir",
+    "nodes",
+    "--port",
+    FIRST_PORT,
+  );
+  const clusterArgs = ["--cluster", `127.0.0.1:${FIRST_PORT}`];
+  for (let i = 1; i <= 8; i++) run(["put", `user${i}`, `value ${i}`, ...clusterArgs]);
   await nodes.end();
 }
 
@@ -71,15 +82,15 @@ load: {clients: 4}
 `;
 
 function writeResults(): void {
-  const file = (name: string) => path.join(room, "results", name);
+  const file = (name: string) => path.join(tempDir, "results", name);
   fs.mkdirSync(file(""));
   const small = "--engines memory,hashlog --records 500 --repeat 2";
   run(`engines ${small} --benchmarks fillseq,readrandom --out results/first`);
   run("gate history --db results/runs.sqlite --add results/first", [0, 2]);
   fs.writeFileSync(file("baseline.json"), run("gate baseline results/first"));
   run("engines --suite faults --engines memory --max-time 2 --out results/faults", [0, 1, 2]);
-  const asked = "--data 1MB --seconds 1 --engines memory --durability sync";
-  run(`choose ${asked} --save results/choose.yaml --out results/choose`);
+  const requirements = "--data 1MB --seconds 1 --engines memory --durability sync";
+  run(`choose ${requirements} --save results/choose.yaml --out results/choose`);
   run("quorum --operations 200 --records 64 --out results/quorum");
   run("sim --scenario register --seed 7 --histories results/histories");
   keepLines(file("histories/history-7.jsonl"), 400);
@@ -99,15 +110,25 @@ try {
   writeStores();
   await writeNodes();
   writeResults();
-  for (const name of fs.readdirSync(room, { recursive: true, encoding: "utf8" })) {
-    if (NEVER_READ.test(name)) fs.rmSync(path.join(room, name));
+  for (const name of fs.readdirSync(tempDir, { recursive: true, encoding: "utf8" })) {
+    if (NEVER_READ.test(name)) fs.rmSync(path.join(tempDir, name));
   }
   const archive = ["--owner=0", "--group=0", "--mtime=@0", "-czf", `${target}.tar.gz`];
-  execFileSync("tar", ["--sort=name", ...archive, "-C", room, ...fs.readdirSync(room).sort()]);
-  const commands = await commandSurface();
-  const surface = { commands, exports: await exportSurface(), documents: await documentSurface() };
+  execFileSync("tar", [
+    "--sort=name",
+    ...archive,
+    "-C",
+    tempDir,
+    ...fs.readdirSync(tempDir).sort(),
+  ]);
+  const commands = await readCommandSurface();
+  const surface = {
+    commands,
+    exports: await readExportSurface(),
+    documents: await readDocumentSurface(),
+  };
   fs.writeFileSync(`${target}.json`, JSON.stringify(surface));
   execFileSync("npx", ["biome", "format", "--write", `${target}.json`]);
 } finally {
-  fs.rmSync(room, { recursive: true, force: true });
+  fs.rmSync(tempDir, { recursive: true, force: true });
 }

@@ -1,7 +1,7 @@
 // The contents of the stores that earlier releases wrote: the value of each key, or undefined for a
 // deleted key.
 
-export function expectedRecords(): Map<string, string | undefined> {
+export function getExpectedRecords(): Map<string, string | undefined> {
   const records = new Map<string, string | undefined>();
   for (let i = 0; i < 200; i++) {
     const value = i % 9 === 4 ? undefined : `${i} `.repeat(i === 50 ? 2000 : (i % 13) + 1);

@@ -5,7 +5,7 @@ import fs from "node:fs";
 import path from "node:path";
 import type { Exports } from "./exports.ts";
 
-const HOME = path.join(import.meta.dirname, "releases");
+const RELEASES_DIR = path.join(import.meta.dirname, "releases");
 
 export interface Release {
   readonly commit: string;
@@ -15,21 +15,21 @@ export interface Release {
 }
 
 export const RELEASES: readonly Release[] = fs
-  .readdirSync(HOME)
+  .readdirSync(RELEASES_DIR)
   .filter((name) => name.endsWith(".json"))
   .map((name) => ({
     commit: path.parse(name).name,
-    ...JSON.parse(fs.readFileSync(path.join(HOME, name), "utf8")),
+    ...JSON.parse(fs.readFileSync(path.join(RELEASES_DIR, name), "utf8")),
   }));
 
-const archiveOf = ({ commit }: Release): string => path.join(HOME, `${commit}.tar.gz`);
+const getArchivePath = ({ commit }: Release): string => path.join(RELEASES_DIR, `${commit}.tar.gz`);
 
 /** Lists the paths in a release's archive, such as `results/first`. */
-export function writtenBy(release: Release): string[] {
-  const names = execFileSync("tar", ["-tzf", archiveOf(release)], { encoding: "utf8" });
+export function listArchiveEntries(release: Release): string[] {
+  const names = execFileSync("tar", ["-tzf", getArchivePath(release)], { encoding: "utf8" });
   return names.split("\n").map((name) => name.replace(/\/$/, ""));
 }
 
-export function unpack(release: Release, dir: string): void {
-  execFileSync("tar", ["-xzf", archiveOf(release), "-C", dir]);
+export function unpackRelease(release: Release, dir: string): void {
+  execFileSync("tar", ["-xzf", getArchivePath(release), "-C", dir]);
 }

@@ -11,41 +11,46 @@ import { newDir } from "../bench/cli/new-dir.ts";
 import { cli } from "../bench/cli/run-cli.ts";
 import { TestSite } from "../bench/publish/results.ts";
 
-const HOME = path.join(import.meta.dirname, "sites");
+const SITES_DIR = path.join(import.meta.dirname, "sites");
 
 function unpackSite(archive: string): TestSite {
   const dir = newDir();
-  execFileSync("tar", ["-xzf", path.join(HOME, archive), "-C", dir]);
+  execFileSync("tar", ["-xzf", path.join(SITES_DIR, archive), "-C", dir]);
   return new TestSite(dir);
 }
 
-test.each(fs.readdirSync(HOME))("the site in %s passes --check and builds", async (archive) => {
-  const site = unpackSite(archive);
-  const kept = site.files();
-  const addresses = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
-  const checked = await site.run("--check");
-  expect(checked.exit, checked.out).toBe(0);
-  expect(checked.out.match(/: sound/g)).toHaveLength(addresses.length);
-  const built = await site.run();
-  expect(built.exit, built.err).toBe(0);
-  expect(site.files()).toMatchObject(kept);
-  for (const address of addresses) {
-    const { claims = [], repeats } = JSON.parse(site.read(`data/${address}.json`));
-    const page = site.read(`r/${address}.html`);
-    expect(site.read("results.html")).toContain(address);
-    expect(site.read("all.csv")).toContain(address);
-    expect(page).toContain('class="standing"');
-    for (const { claim } of claims) expect(page).toContain(html`${claim}`.text);
-    if (repeats !== undefined) expect(site.read(`r/${repeats}.html`)).toContain(address);
-  }
-});
+test.each(fs.readdirSync(SITES_DIR))(
+  "the site in %s passes --check and builds",
+  async (archive) => {
+    const site = unpackSite(archive);
+    const kept = site.fileCount();
+    const addresses = Object.keys(kept).flatMap(
+      (name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? [],
+    );
+    const checked = await site.run("--check");
+    expect(checked.exit, checked.out).toBe(0);
+    expect(checked.out.match(/: sound/g)).toHaveLength(addresses.length);
+    const built = await site.run();
+    expect(built.exit, built.err).toBe(0);
+    expect(site.fileCount()).toMatchObject(kept);
+    for (const address of addresses) {
+      const { claims = [], repeats } = JSON.parse(site.read(`data/${address}.json`));
+      const page = site.read(`r/${address}.html`);
+      expect(site.read("results.html")).toContain(address);
+      expect(site.read("all.csv")).toContain(address);
+      expect(page).toContain('class="standing"');
+      for (const { claim } of claims) expect(page).toContain(html`${claim}`.text);
+      if (repeats !== undefined) expect(site.read(`r/${repeats}.html`)).toContain(address);
+    }
+  },
+);
 
-test.each(fs.readdirSync(HOME))("the site in %s accepts a new result", async (archive) => {
+test.each(fs.readdirSync(SITES_DIR))("the site in %s accepts a new result", async (archive) => {
   const site = unpackSite(archive);
-  const kept = site.files();
+  const kept = site.fileCount();
   const earlier = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
   const addresses = [...earlier, await site.add({ day: 1 })];
-  expect(site.files()).toMatchObject(kept);
+  expect(site.fileCount()).toMatchObject(kept);
   const checked = await site.run("--check");
   expect(checked.exit, checked.out).toBe(0);
   for (const address of addresses) {

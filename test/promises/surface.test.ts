@@ -2,22 +2,22 @@
 // are allowed.
 
 import { describe, expect, test } from "vitest";
-import { exportSurface } from "./exports.ts";
+import { readExportSurface } from "./exports.ts";
 import { RELEASES } from "./releases.ts";
-import { commandSurface, documentSurface } from "./surface.ts";
+import { readCommandSurface, readDocumentSurface } from "./surface.ts";
 
-const commands = await commandSurface();
-const exported = await exportSurface();
-const documents = await documentSurface();
+const commands = await readCommandSurface();
+const exported = await readExportSurface();
+const documents = await readDocumentSurface();
 
 describe.each(RELEASES)("the interface of release $commit", (release) => {
   test("commands still accept every argument and flag", () => {
-    const gone = Object.entries(release.commands).flatMap(([command, flags]) => {
+    const removed = Object.entries(release.commands).flatMap(([command, flags]) => {
       const known = commands[command];
       if (known === undefined) return [command];
       return flags.filter((flag) => !known.includes(flag)).map((flag) => `${command} ${flag}`);
     });
-    expect(gone).toEqual([]);
+    expect(removed).toEqual([]);
   });
 
   test("JSON documents still have every field, with the same types", () => {
@@ -32,12 +32,12 @@ describe.each(RELEASES)("the interface of release $commit", (release) => {
   });
 
   test("the package still exports every name, and classes keep every member", () => {
-    const gone = Object.entries(release.exports).flatMap(([entry, names]) =>
+    const removed = Object.entries(release.exports).flatMap(([entry, names]) =>
       (["values", "types", "members"] as const).flatMap((kind) => {
         const lost = names[kind].filter((name) => !exported[entry]?.[kind].includes(name));
         return lost.map((name) => `${entry}: ${name}`);
       }),
     );
-    expect(gone).toEqual([]);
+    expect(removed).toEqual([]);
   });
 });

@@ -12,21 +12,23 @@ import { cli } from "../bench/cli/run-cli.ts";
 import { startProgram } from "./program.ts";
 
 /** Returns the arguments and flags of each command. A flag with a value is `--out <value>`. */
-export async function commandSurface(): Promise<Record<string, string[]>> {
+export async function readCommandSurface(): Promise<Record<string, string[]>> {
   const surface: Record<string, string[]> = {};
-  const enter = (command: Command, before: string): void => {
-    const name = `${before}${command.name()}`;
+  const record = (command: Command, prefix: string): void => {
+    const name = `${prefix}${command.name()}`;
     addSchemaFlag(command, name);
     surface[name] = [
-      ...command.registeredArguments.map((given) => (given.required ? "argument" : "[argument]")),
-      ...command.options.map(flagOf),
+      ...command.registeredArguments.map((argument) =>
+        argument.required ? "argument" : "[argument]",
+      ),
+      ...command.options.map(formatFlag),
     ];
-    for (const child of command.commands) enter(child, `${name} `);
+    for (const child of command.commands) record(child, `${name} `);
   };
   for (const { load } of Object.values(COMMANDS)) {
-    const verb = await load();
-    enter(
-      verb({ program: "ringbench" } as never, () => {}),
+    const createCommand = await load();
+    record(
+      createCommand({ program: "ringbench" } as never, () => {}),
       "",
     );
   }
@@ -34,80 +36,85 @@ export async function commandSurface(): Promise<Record<string, string[]>> {
 }
 
 /** Formats a flag. The placeholder's name may change, but not whether a value is required. */
-function flagOf({ long, short, required, optional }: Option): string {
+function formatFlag({ long, short, required, optional }: Option): string {
   return `${long ?? short}${required ? " <value>" : ""}${optional ? " [value]" : ""}`;
 }
 
 type Fields = Record<string, string[]>;
 
 /** Returns the fields of each document, as paths such as `rows[].p50`, with their types. */
-export async function documentSurface(): Promise<Record<string, Fields>> {
+export async function readDocumentSurface(): Promise<Record<string, Fields>> {
   const surface: Record<string, Fields> = {};
-  const commands = Object.entries(await commandSurface());
-  for (const [verb] of commands.filter(([, flags]) => flags.includes("--schema"))) {
+  const commands = Object.entries(await readCommandSurface());
+  for (const [command] of commands.filter(([, flags]) => flags.includes("--schema"))) {
     const fields: Fields = {};
-    const suite = verb === "engines" ? ["--suite", "faults"] : [];
-    const schema = JSON.parse(await printed(...verb.split(" "), ...suite, "--schema")) as Schema;
+    const suite = command === "engines" ? ["--suite", "faults"] : [];
+    const schema = JSON.parse(
+      await runForOutput(...command.split(" "), ...suite, "--schema"),
+    ) as Schema;
     readSchema(schema, "", fields, schema);
-    surface[`${verb} --schema`] = fields;
+    surface[`${command} --schema`] = fields;
   }
-  const room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-surface-"));
-  const enter = (name: string, text: string): void => {
+  const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-surface-"));
+  const record = (name: string, text: string): void => {
     const fields: Fields = {};
     readValue(JSON.parse(text), "", fields);
     surface[name] = fields;
   };
   try {
-    for (const [name, words] of await sampleDocuments(room)) {
-      enter(name, await jsonOf(...words));
+    for (const [name, args] of await prepareSampleCommands(tempDir)) {
+      record(name, await runForJson(...args));
     }
-    await readClusterDocuments(room, enter);
+    await readClusterDocuments(tempDir, record);
   } finally {
-    fs.rmSync(room, { recursive: true, force: true });
+    fs.rmSync(tempDir, { recursive: true, force: true });
   }
   return surface;
 }
 
-const jsonOf = (...words: string[]): Promise<string> => printed(...words, "--json");
+const runForJson = (...args: string[]): Promise<string> => runForOutput(...args, "--json");
 
-async function printed(...words: string[]): Promise<string> {
-  const { exit, out, err } = await cli(...words);
-  if (out === "") throw new Error(`${words.join(" ")} printed nothing, exit ${exit}: ${err}`);
+async function runForOutput(...args: string[]): Promise<string> {
+  const { exit, out, err } = await cli(...args);
+  if (out === "") throw new Error(`${args.join(" ")} printed nothing, exit ${exit}: ${err}`);
   return out;
 }
 
 /** Records the documents of the commands that start a server or query a cluster. */
 async function readClusterDocuments(
-  room: string,
-  enter: (name: string, text: string) => void,
+  tempDir: string,
+  record: (name: string, text: string) => void,
 ): Promise<void> {
-  const agent = await startProgram(room, "agent", "--listen", "127.0.0.1:0", "--json");
-  checkOutput(["agent", "--json"], agent.said);
-  enter("agent", agent.said);
+  const agent = await startProgram(tempDir, "agent", "--listen", "127.0.0.1:0", "--json");
+  checkOutput(["agent", "--json"], agent.firstOutput);
+  record("agent", agent.firstOutput);
   await agent.end();
   const up = ["cluster", "up", "--nodes", "2", "--engine", "memory", "--dir", "nodes", "--json"];
-  const nodes = await startProgram(room, ...up);
+  const nodes = await startProgram(tempDir, ...up);
   try {
-    checkOutput(up, nodes.said);
-    enter("cluster up", nodes.said);
-    const to = ["--cluster", JSON.parse(nodes.said).nodes[0].address];
-    enter("put", await jsonOf("put", "key", "value", ...to));
-    enter("get", await jsonOf("get", "key", ...to));
-    enter("scan", await jsonOf("scan", ...to));
-    enter("delete", await jsonOf("delete", "key", ...to));
-    enter("cluster status", await jsonOf("cluster", "status", ...to));
-    enter("cluster leave", await jsonOf("cluster", "leave", "n2", "--dry-run", "--force", ...to));
+    checkOutput(up, nodes.firstOutput);
+    record("cluster up", nodes.firstOutput);
+    const clusterArgs = ["--cluster", JSON.parse(nodes.firstOutput).nodes[0].address];
+    record("put", await runForJson("put", "key", "value", ...clusterArgs));
+    record("get", await runForJson("get", "key", ...clusterArgs));
+    record("scan", await runForJson("scan", ...clusterArgs));
+    record("delete", await runForJson("delete", "key", ...clusterArgs));
+    record("cluster status", await runForJson("cluster", "status", ...clusterArgs));
+    record(
+      "cluster leave",
+      await runForJson("cluster", "leave", "n2", "--dry-run", "--force", ...clusterArgs),
+    );
   } finally {
     await nodes.end();
   }
 }
 
 /** Earlier releases had no `--schema` for these, so their fields were recorded from output. */
-async function sampleDocuments(room: string): Promise<[name: string, words: string[]][]> {
-  const series = path.join(room, "series.json");
+async function prepareSampleCommands(tempDir: string): Promise<[name: string, args: string[]][]> {
+  const series = path.join(tempDir, "series.json");
   const level = (value: number) => Array.from({ length: 40 }, (_, i) => value + (i % 3));
   fs.writeFileSync(series, JSON.stringify([...level(100), ...level(150)]));
-  const out = path.join(room, "result");
+  const out = path.join(tempDir, "result");
   await cli(
     "engines",
     "--engines",
@@ -145,48 +152,49 @@ interface Schema {
 }
 
 /** The definitions that are currently being visited. */
-const entered = new Set<Schema>();
+const visiting = new Set<Schema>();
 
-function readSchema(schema: Schema, at: string, fields: Fields, root: Schema): void {
+function readSchema(schema: Schema, fieldPath: string, fields: Fields, root: Schema): void {
   const { $ref, type = [], properties = {}, additionalProperties, items } = schema;
   if ($ref !== undefined) {
     const target = root.$defs![$ref.replace("#/$defs/", "")]!;
     // A recursive definition, such as that of a JSON value, is expanded only once.
-    if (!entered.has(target)) {
-      entered.add(target);
-      readSchema(target, at, fields, root);
-      entered.delete(target);
+    if (!visiting.has(target)) {
+      visiting.add(target);
+      readSchema(target, fieldPath, fields, root);
+      visiting.delete(target);
     }
     return;
   }
-  for (const one of [type].flat()) note(fields, at, one === "integer" ? "number" : one);
+  for (const item of [type].flat())
+    addFieldType(fields, fieldPath, item === "integer" ? "number" : item);
   for (const [name, child] of Object.entries(properties)) {
-    readSchema(child, at === "" ? name : `${at}.${name}`, fields, root);
+    readSchema(child, fieldPath === "" ? name : `${fieldPath}.${name}`, fields, root);
   }
   if (typeof additionalProperties === "object") {
-    readSchema(additionalProperties, `${at}.*`, fields, root);
+    readSchema(additionalProperties, `${fieldPath}.*`, fields, root);
   }
   for (const child of [items ?? [], schema.prefixItems ?? []].flat()) {
-    readSchema(child, `${at}[]`, fields, root);
+    readSchema(child, `${fieldPath}[]`, fields, root);
   }
   for (const list of [schema.anyOf, schema.oneOf, schema.allOf]) {
-    for (const child of list ?? []) readSchema(child, at, fields, root);
+    for (const child of list ?? []) readSchema(child, fieldPath, fields, root);
   }
 }
 
-function readValue(value: unknown, at: string, fields: Fields): void {
+function readValue(value: unknown, fieldPath: string, fields: Fields): void {
   if (Array.isArray(value)) {
-    note(fields, at, "array");
-    for (const one of value) readValue(one, `${at}[]`, fields);
+    addFieldType(fields, fieldPath, "array");
+    for (const item of value) readValue(item, `${fieldPath}[]`, fields);
   } else if (typeof value === "object" && value !== null) {
-    note(fields, at, "object");
-    for (const [name, one] of Object.entries(value)) {
-      readValue(one, at === "" ? name : `${at}.${name}`, fields);
+    addFieldType(fields, fieldPath, "object");
+    for (const [name, item] of Object.entries(value)) {
+      readValue(item, fieldPath === "" ? name : `${fieldPath}.${name}`, fields);
     }
-  } else note(fields, at, value === null ? "null" : typeof value);
+  } else addFieldType(fields, fieldPath, value === null ? "null" : typeof value);
 }
 
-function note(fields: Fields, at: string, type: string): void {
-  const types = (fields[at] ??= []);
+function addFieldType(fields: Fields, fieldPath: string, type: string): void {
+  const types = (fields[fieldPath] ??= []);
   if (!types.includes(type)) types.push(type);
 }

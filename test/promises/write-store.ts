@@ -3,7 +3,7 @@
 // must keep working with every later release.
 
 import { loadEngine, openEngine, WriteBatch } from "../../engines/public.ts";
-import { expectedRecords } from "./records.ts";
+import { getExpectedRecords } from "./records.ts";
 
 const [name = "", dir = "", end] = process.argv.slice(2);
 const encoder = new TextEncoder();
@@ -11,7 +11,7 @@ const encoder = new TextEncoder();
 const engine = await openEngine(name, { dir, durability: "os", cacheBytes: 8 * 1024 * 1024 });
 // Every second key gets its final value now. The other keys get an old value first, so that the
 // store contains obsolete versions.
-const records = [...expectedRecords()];
+const records = [...getExpectedRecords()];
 for (const [i, [key, value]] of records.entries()) {
   const first = i % 2 === 0 && value !== undefined ? value : "an old value";
   await engine.put(encoder.encode(key), encoder.encode(first));

@@ -28,7 +28,7 @@ export interface RowOptions {
   readonly over?: Partial<Row>;
 }
 
-const OPERATIONS_AN_INTERVAL = 1500;
+const OPERATIONS_PER_INTERVAL = 1500;
 
 /**
  * The linear congruential generator from Numerical Recipes. Yields numbers in [0, 1), identically
@@ -66,15 +66,15 @@ export function makeRow(options: RowOptions = {}): Row {
   for (let i = 0; i < count; i++) {
     const warmup = i < warmupIntervals;
     const medianNs = (options.medianNs ?? 4000) * (warmup ? 2 : 1);
-    const made = makeInterval(i, warmup, names, medianNs, open, random);
+    const generated = makeInterval(i, warmup, names, medianNs, open, random);
     intervals.push({
-      ...made.interval,
+      ...generated.interval,
       operations: Math.round(opsPerSec * (warmup ? 0.5 : 0.95 + 0.1 * random())),
     });
     if (warmup) continue;
     for (const name of names) {
-      services.get(name)!.add(made.services.get(name)!);
-      if (open) responses.get(name)!.add(made.responses.get(name)!);
+      services.get(name)!.add(generated.services.get(name)!);
+      if (open) responses.get(name)!.add(generated.responses.get(name)!);
     }
   }
   const perOperation = names.map((name) =>
@@ -99,7 +99,7 @@ export function makeRow(options: RowOptions = {}): Row {
     opsPerSec,
     latencyNs: all.summary(),
     errors: 0,
-    warmup: { operations: warmupIntervals * OPERATIONS_AN_INTERVAL, ms: warmupIntervals * 1000 },
+    warmup: { operations: warmupIntervals * OPERATIONS_PER_INTERVAL, ms: warmupIntervals * 1000 },
     partial: false,
     notes: ["field updates read, merge and write"],
     perOperation,
@@ -119,7 +119,7 @@ export function makeRow(options: RowOptions = {}): Row {
 }
 
 /** Returns a copy of the row in which every operation failed. */
-export function allFailed(row: Row): Row {
+export function withAllOperationsFailed(row: Row): Row {
   const intervals = row.intervals.map((each) => ({ ...each, errors: each.operations }));
   return { ...row, intervals, errors: row.operations };
 }
@@ -138,7 +138,7 @@ function makeInterval(
   for (const [position, name] of names.entries()) {
     const service = new Histogram();
     const response = new Histogram();
-    for (let i = 0; i < OPERATIONS_AN_INTERVAL / names.length; i++) {
+    for (let i = 0; i < OPERATIONS_PER_INTERVAL / names.length; i++) {
       // A long tail: one operation in a hundred takes many times the median.
       const tail = random() < 0.01 ? 10 + 200 * random() : 1;
       const ns = Math.round(medianNs * (1 + 0.5 * position) * (0.6 + 0.8 * random()) * tail);
@@ -245,7 +245,7 @@ export function makeResult(rows: readonly Row[], over: Partial<Result> = {}): Re
  * Each engine's name, operations per second and median latency in nanoseconds, far enough apart
  * that the runs of different engines do not overlap.
  */
-const ENGINE_FIGURES: readonly (readonly [string, number, number])[] = [
+const ENGINE_SPEEDS: readonly (readonly [string, number, number])[] = [
   ["hashlog", 1_230_000, 620],
   ["memory", 900_000, 900],
   ["leveldb", 210_000, 3900],
@@ -264,7 +264,7 @@ export function makeComparison(
   const rows: Row[] = [];
   for (let run = 1; run <= runs; run++) {
     for (const benchmark of benchmarks) {
-      for (const [engine, rate, medianNs] of ENGINE_FIGURES.slice(0, engineCount)) {
+      for (const [engine, rate, medianNs] of ENGINE_SPEEDS.slice(0, engineCount)) {
         const opsPerSec = rate * (1 + 0.03 * (run - 2));
         rows.push(makeRow({ engine, benchmark, run, opsPerSec, medianNs, intervals: 10 }));
       }

@@ -12,15 +12,19 @@ export const CLUSTER: ClusterSettings = {
   repair: "background",
 };
 
-export function redisCluster(writes: string, n = 3): ClusterSettings {
+export function makeRedisCluster(writes: string, n = 3): ClusterSettings {
   return { nodes: n, n, reads: "primary", writes, conflicts: "lww" };
 }
 
 /** Returns three runs whose throughputs are 2 % apart. */
-export function threeRuns(engine: string, opsPerSec: number, over: Partial<Row> = {}): Row[] {
+export function makeThreeRuns(
+  engine: string,
+  opsPerSec: number,
+  overrides: Partial<Row> = {},
+): Row[] {
   return [1, 2, 3].map((run) => {
     const rate = opsPerSec * (1 + 0.02 * (run - 2));
-    return makeRow({ engine, run, opsPerSec: rate, intervals: 3, over });
+    return makeRow({ engine, run, opsPerSec: rate, intervals: 3, over: overrides });
   });
 }
 
@@ -30,11 +34,18 @@ export interface MixedRates {
   readonly redis?: number;
 }
 
-export function makeMixedRows(rates: MixedRates, over: Partial<Row> = {}): Row[] {
+export function makeMixedRows(rates: MixedRates, overrides: Partial<Row> = {}): Row[] {
   const { engine = 100_000, cluster = 2000, redis = 8000 } = rates;
   return [
-    ...threeRuns("lsm", engine, { target: "engine" }),
-    ...threeRuns("lsm x3 n3 QUORUM processes", cluster, { target: "processes", cluster: CLUSTER }),
-    ...threeRuns("redis", redis, { target: "store", cluster: redisCluster("async"), ...over }),
+    ...makeThreeRuns("lsm", engine, { target: "engine" }),
+    ...makeThreeRuns("lsm x3 n3 QUORUM processes", cluster, {
+      target: "processes",
+      cluster: CLUSTER,
+    }),
+    ...makeThreeRuns("redis", redis, {
+      target: "store",
+      cluster: makeRedisCluster("async"),
+      ...overrides,
+    }),
   ];
 }

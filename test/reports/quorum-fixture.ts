@@ -52,14 +52,14 @@ export function makeQuorumRow(options: QuorumOptions): Row {
 
 function makeStaleness(staleReads: number, predicted: number | undefined): Staleness {
   const reads = 100_000;
-  const share = staleReads / reads;
-  const half = 1.96 * Math.sqrt((share * (1 - share)) / reads) + 2 / reads;
+  const staleFraction = staleReads / reads;
+  const halfWidth = 1.96 * Math.sqrt((staleFraction * (1 - staleFraction)) / reads) + 2 / reads;
   return {
     reads,
     staleReads,
     writes: 50_000,
     versionsBehindMax: staleReads === 0 ? 0 : 3,
-    interval: [Math.max(0, share - half), share + half],
+    interval: [Math.max(0, staleFraction - halfWidth), staleFraction + halfWidth],
     ...(staleReads === 0 ? {} : { behindMs: { p50: 4.5, p99: 31, max: 77 } }),
     writesMissed: staleReads,
     lostUpdates: 0,
@@ -91,10 +91,10 @@ export function makeQuorumResult(runs: number, over: Partial<Result> = {}): Resu
  */
 export function makeStartResult(): Result {
   const { rows } = makeComparison(7, ["workloada"], 3);
-  const ofEngines = ["a", "b", "c", "d", "e", "f"].flatMap((letter) => {
+  const engineRows = ["a", "b", "c", "d", "e", "f"].flatMap((letter) => {
     return rows.map((row) => ({ ...row, benchmark: `workload${letter}` }));
   });
-  return makeResult([...ofEngines, ...makeQuorumResult(1).rows]);
+  return makeResult([...engineRows, ...makeQuorumResult(1).rows]);
 }
 
 /** Returns 10 settings x 2 benchmarks x 5 repeats. Each run lasts a minute and has events. */

@@ -2,10 +2,10 @@ import { expect, test } from "vitest";
 import { findModuleUrls, findSourcePaths, rewriteModuleUrls } from "../../scripts/module-urls.ts";
 
 test("a worker's URL is rewritten from .ts to .js, even across several lines", () => {
-  const one = 'new Worker(new URL("./merge-worker.ts", import.meta.url));';
-  expect(rewriteModuleUrls(one)).toBe(one.replace(".ts", ".js"));
-  const many = 'new URL(\n  "../log/merge.ts",\n  import.meta.url,\n)';
-  expect(rewriteModuleUrls(many)).toBe(many.replace(".ts", ".js"));
+  const singleLine = 'new Worker(new URL("./merge-worker.ts", import.meta.url));';
+  expect(rewriteModuleUrls(singleLine)).toBe(singleLine.replace(".ts", ".js"));
+  const multiLine = 'new URL(\n  "../log/merge.ts",\n  import.meta.url,\n)';
+  expect(rewriteModuleUrls(multiLine)).toBe(multiLine.replace(".ts", ".js"));
 });
 
 test("asset URLs and other strings are not rewritten", () => {

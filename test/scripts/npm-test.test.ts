@@ -4,7 +4,7 @@ import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
 
 test("npm test accepts --maxWorkers", () => {
-  const words = ["test", "--", "--maxWorkers=1", "--passWithNoTests", "no-such-test"];
-  const out = execFileSync("npm", words, { encoding: "utf8", stdio: "pipe" });
+  const args = ["test", "--", "--maxWorkers=1", "--passWithNoTests", "no-such-test"];
+  const out = execFileSync("npm", args, { encoding: "utf8", stdio: "pipe" });
   expect(out).toContain("No test files found, exiting with code 0");
 });

@@ -17,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(checkout, { recursive: true }));
 
-function prepare(command: string, project: string, isGlobal: boolean) {
+function runPrepare(command: string, project: string, isGlobal: boolean) {
   const env = {
     PATH: process.env.PATH,
     npm_command: command,
@@ -31,7 +31,7 @@ function prepare(command: string, project: string, isGlobal: boolean) {
 }
 
 test.each(["ci", "install"])("npm %s in the checkout builds nothing", (command) => {
-  expect(prepare(command, checkout, false)).toEqual({ status: 0, output: "" });
+  expect(runPrepare(command, checkout, false)).toEqual({ status: 0, output: "" });
 });
 
 test.each([
@@ -40,7 +40,7 @@ test.each([
   ["npm ci in another project", "ci", "other", false],
   ["npm install --global", "install", "", true],
 ])("%s fails instead of producing a package without its build", (_, command, project, isGlobal) => {
-  const { status, output } = prepare(command, path.join(checkout, project), isGlobal);
+  const { status, output } = runPrepare(command, path.join(checkout, project), isGlobal);
   expect(status).toBe(1);
   expect(output).toMatch(/^ringbench: .* without its development dependencies; run `npm ci` .*\n$/);
 });

@@ -2,7 +2,7 @@
 // selects tests by name (`-t`) skips all others, so it is not checked.
 
 import type { Reporter, TestModule, TestRunEndReason, Vitest } from "vitest/node";
-import { judgeSkips, skipReasons } from "./skips.ts";
+import { checkSkips, listSkipReasons } from "./skips.ts";
 
 export class SkipReporter implements Reporter {
   #vitest: Vitest | undefined;
@@ -21,7 +21,7 @@ export class SkipReporter implements Reporter {
         names.push(`${module.relativeModuleId} > ${test.fullName}`);
       }
     }
-    const { lines, problems } = judgeSkips(names, skipReasons(process.env));
+    const { lines, problems } = checkSkips(names, listSkipReasons(process.env));
     for (const line of [...lines, ...problems]) process.stdout.write(`${line}\n`);
     if (problems.length > 0) process.exitCode = 1;
   }

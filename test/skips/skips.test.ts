@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { places, planted } from "../tidy/planted.ts";
-import { checkSkipNames, judgeSkips, skipReasons } from "./skips.ts";
+import { listProblemLocations, parseTestFiles } from "../tidy/rule-test-helpers.ts";
+import { checkSkipNames, checkSkips, listSkipReasons } from "./skips.ts";
 
-const bare = skipReasons({});
-const full = skipReasons({ RINGBENCH_VECTORS: "data", RINGBENCH_NIGHTLY: "1" });
+const noneAvailable = listSkipReasons({});
+const dataAvailable = listSkipReasons({ RINGBENCH_VECTORS: "data", RINGBENCH_NIGHTLY: "1" });
 
 test("a skip is counted if its prerequisite is missing", () => {
   const names = ["a (RINGBENCH_VECTORS)", "b (RINGBENCH_VECTORS)", "c in nightly runs"];
-  expect(judgeSkips(names, bare)).toEqual({
+  expect(checkSkips(names, noneAvailable)).toEqual({
     lines: [
       "2 skipped, missing prerequisite: external test data",
       "1 skipped, missing prerequisite: nightly",
@@ -17,29 +17,32 @@ test("a skip is counted if its prerequisite is missing", () => {
 });
 
 test("a skip is a problem if its prerequisite is available", () => {
-  const { problems } = judgeSkips(["a (RINGBENCH_VECTORS)"], full);
+  const { problems } = checkSkips(["a (RINGBENCH_VECTORS)"], dataAvailable);
   expect(problems).toEqual([
     "skipped although external test data is available: a (RINGBENCH_VECTORS)",
   ]);
 });
 
 test("a skip without a reason is a problem", () => {
-  expect(judgeSkips(["a"], bare).problems).toEqual(["skipped without a reason in its name: a"]);
+  expect(checkSkips(["a"], noneAvailable).problems).toEqual([
+    "skipped without a reason in its name: a",
+  ]);
 });
 
 test("a skip with two prerequisites is allowed if either one is missing", () => {
-  const reasons = skipReasons({ RINGBENCH_VECTORS: "data" });
-  expect(judgeSkips(["nightly, over RINGBENCH_VECTORS"], reasons).problems).toEqual([]);
+  const reasons = listSkipReasons({ RINGBENCH_VECTORS: "data" });
+  expect(checkSkips(["nightly, over RINGBENCH_VECTORS"], reasons).problems).toEqual([]);
 });
 
 test("Chromium is missing if the PATH is empty", () => {
-  const chromium = bare.find(({ prerequisite }) => prerequisite === "Chromium");
+  const chromium = noneAvailable.find(({ prerequisite }) => prerequisite === "Chromium");
   expect(chromium?.present).toBe(false);
 });
 
 describe("the static check of the names of skippable tests", () => {
-  const check = (text: string) => places(checkSkipNames(planted({ "test/a.test.ts": text })));
-  const silent = [
+  const check = (text: string) =>
+    listProblemLocations(checkSkipNames(parseTestFiles({ "test/a.test.ts": text })));
+  const unexplainedSkips = [
     'test.skipIf(x)("a", f);',
     'it.runIf(x)("a", f);',
     'test.skip("a", f);',
@@ -57,11 +60,11 @@ describe("the static check of the names of skippable tests", () => {
     // biome-ignore lint/suspicious/noTemplateCurlyInString: the template is part of the text.
     "test.skipIf(x)(`a${needed}`, f);",
   ];
-  test.each(silent)("reports a name without a reason: %s", (text) => {
+  test.each(unexplainedSkips)("reports a name without a reason: %s", (text) => {
     expect(check(text)).toEqual(["test/a.test.ts:1"]);
   });
 
-  test.each(silent)("accepts a reason in the enclosing describe: %s", (text) => {
+  test.each(unexplainedSkips)("accepts a reason in the enclosing describe: %s", (text) => {
     expect(check(`describe("nightly", () => { ${text} });`)).toEqual([]);
   });
 

@@ -9,7 +9,7 @@ import { findNamespaceProblem } from "../../bench/faults/server-network.ts";
 import { checkColdCacheSupport } from "../../bench/run/cold.ts";
 import { canLimitMemory } from "../../bench/system/memory-group.ts";
 import { findNodeVersionProblem } from "../../engines/storage/node-version.ts";
-import type { FileFacts } from "../tidy/facts.ts";
+import type { SourceFileInfo } from "../tidy/file-info.ts";
 import type { Problem } from "../tidy/problem.ts";
 
 export interface SkipReason {
@@ -52,12 +52,12 @@ export function hasGnuDd(): boolean {
 }
 
 /** Finds PostgreSQL's programs, which Debian installs in a per-version folder outside the PATH. */
-export function postgresFolder(): string | undefined {
+export function findPostgresFolder(): string | undefined {
   return globSync("/usr/lib/postgresql/*/bin").find((folder) => existsSync(join(folder, "initdb")));
 }
 
 /** Finds the first Node on the PATH that is too old for ringbench, as system Nodes often are. */
-export function olderNode(env: Environment): string | undefined {
+export function findOlderNode(env: Environment): string | undefined {
   const programs = (env.PATH ?? "").split(delimiter).map((folder) => join(folder, "node"));
   return programs.filter(existsSync).find((program) => {
     const { stdout } = spawnSync(program, ["--version"], { encoding: "utf8" });
@@ -66,7 +66,7 @@ export function olderNode(env: Environment): string | undefined {
 }
 
 /** Lists the commands of the rival programs (other stores) that `npm run rivals:build` built. */
-export function builtRivals(env: Environment): string[] {
+export function listBuiltRivals(env: Environment): string[] {
   const dir = env.RINGBENCH_RIVALS;
   if (!dir) return [];
   const rust = ["fjall", "redb", "lmdb-native", "rocksdb-native", "rocksdb-tuned"];
@@ -78,7 +78,7 @@ export function builtRivals(env: Environment): string[] {
  * Finds a temp directory on a real disk. The default one is often a tmpfs, whose files cannot be
  * evicted from the page cache.
  */
-export function diskFolder(env: Environment): string | undefined {
+export function findDiskFolder(env: Environment): string | undefined {
   const dir = "/var/tmp";
   if (!existsSync(dir) || !hasProgram(env, ["fincore"])) return undefined;
   try {
@@ -89,7 +89,7 @@ export function diskFolder(env: Environment): string | undefined {
   }
 }
 
-export function skipReasons(env: Environment): SkipReason[] {
+export function listSkipReasons(env: Environment): SkipReason[] {
   return [
     {
       prerequisite: "external test data",
@@ -109,7 +109,7 @@ export function skipReasons(env: Environment): SkipReason[] {
     {
       prerequisite: "rivals",
       mark: /needs RINGBENCH_RIVALS/,
-      present: builtRivals(env).length > 0,
+      present: listBuiltRivals(env).length > 0,
     },
     {
       prerequisite: "Redis",
@@ -126,19 +126,19 @@ export function skipReasons(env: Environment): SkipReason[] {
     {
       prerequisite: "PostgreSQL",
       mark: /needs PostgreSQL/,
-      present: postgresFolder() !== undefined,
+      present: findPostgresFolder() !== undefined,
     },
     { prerequisite: "root", mark: /needs root\b/, present: process.getuid?.() === 0 },
     { prerequisite: "/proc", mark: /needs \/proc/, present: hasProc() },
     { prerequisite: "GNU dd", mark: /needs GNU dd/, present: hasGnuDd() },
     { prerequisite: "rocksdb", mark: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
-    { prerequisite: "a disk", mark: /needs a disk/, present: diskFolder(env) !== undefined },
+    { prerequisite: "a disk", mark: /needs a disk/, present: findDiskFolder(env) !== undefined },
     { prerequisite: "control groups", mark: /needs control groups/i, present: canLimitMemory() },
     { prerequisite: "taskset", mark: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
     {
       prerequisite: "an older Node",
       mark: /needs an older Node/,
-      present: olderNode(env) !== undefined,
+      present: findOlderNode(env) !== undefined,
     },
     {
       prerequisite: "package installation",
@@ -157,7 +157,7 @@ export interface SkipVerdict {
 }
 
 /** Checks the full names of the skipped tests. One missing prerequisite justifies a skip. */
-export function judgeSkips(names: readonly string[], reasons: readonly SkipReason[]): SkipVerdict {
+export function checkSkips(names: readonly string[], reasons: readonly SkipReason[]): SkipVerdict {
   const counts = new Map<string, number>();
   const problems: string[] = [];
   for (const name of names) {
@@ -179,9 +179,9 @@ export function judgeSkips(names: readonly string[], reasons: readonly SkipReaso
  * Finds tests that can be skipped but do not state why. This check is static because CI has
  * prerequisites that a fresh clone is missing, so a CI run would never skip those tests.
  */
-export function checkSkipNames(facts: readonly FileFacts[]): Problem[] {
-  const reasons = skipReasons({});
-  const tests = facts.filter(({ path }) => path.startsWith("test/"));
+export function checkSkipNames(files: readonly SourceFileInfo[]): Problem[] {
+  const reasons = listSkipReasons({});
+  const tests = files.filter(({ path }) => path.startsWith("test/"));
   return tests.flatMap(({ path, skips }) =>
     skips
       .filter(({ names }) => !reasons.some(({ mark }) => mark.test(names)))

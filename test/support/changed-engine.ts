@@ -7,7 +7,7 @@ import path from "node:path";
  * Writes the module of a variant of the `memory` engine, and returns its path.
  * @param changes source code of an object with the overrides; it may use `memoryModule`.
  */
-export function changedEngine(dir: string, name: string, changes: string): string {
+export function writeEngineVariant(dir: string, name: string, changes: string): string {
   const file = path.join(dir, `${name}.mjs`);
   const memory = JSON.stringify(path.resolve("engines/memory/memory.ts"));
   fs.writeFileSync(
@@ -19,7 +19,7 @@ export function changedEngine(dir: string, name: string, changes: string): strin
 }
 
 /** Writes the module of an engine that cannot be shared between threads. */
-export function engineForOneThread(dir: string): string {
+export function writeSingleThreadedEngine(dir: string): string {
   const changes = "{ supports: { ...memoryModule.supports, threads: undefined } }";
-  return changedEngine(dir, "mine", changes);
+  return writeEngineVariant(dir, "mine", changes);
 }

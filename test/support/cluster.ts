@@ -10,7 +10,7 @@ interface StartedNode {
   readonly pid: number;
 }
 
-export interface Up {
+export interface ProcessCluster {
   /** The command's exit code, or undefined while the cluster is running. */
   readonly exit: Exit | undefined;
   readonly err: string;
@@ -25,13 +25,13 @@ export interface Up {
 const running = new Map<string, Promise<Ended>>();
 
 /** Resolves when all nodes are serving, or when the command has exited. */
-export async function up(dir: string, ...words: string[]): Promise<Up> {
-  const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...words, "--json"];
-  const serves = Promise.withResolvers<Said>();
-  const ended = heardCli((said) => {
-    if (said.out !== "") serves.resolve(said);
+export async function clusterUp(dir: string, ...args: string[]): Promise<ProcessCluster> {
+  const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...args, "--json"];
+  const ready = Promise.withResolvers<Said>();
+  const ended = heardCli((output) => {
+    if (output.out !== "") ready.resolve(output);
   }, argv);
-  const first: Said | Ended = await Promise.race([serves.promise, ended]);
+  const first: Said | Ended = await Promise.race([ready.promise, ended]);
   const { out, err } = first;
   const exit = "exit" in first ? first.exit : undefined;
   if (exit === undefined) running.set(dir, ended);
@@ -45,15 +45,15 @@ export async function up(dir: string, ...words: string[]): Promise<Up> {
 }
 
 /** Resolves when the nodes and the command that supervises them have exited. */
-export async function down(dir: string): Promise<Ended> {
-  const asked = await cli("cluster", "down", "--dir", dir);
+export async function clusterDown(dir: string): Promise<Ended> {
+  const result = await cli("cluster", "down", "--dir", dir);
   const ended = running.get(dir);
   running.delete(dir);
   await ended;
-  return asked;
+  return result;
 }
 
-/** Stops every cluster that `up` started and that is still running. */
-export async function allDown(): Promise<void> {
-  await Promise.all([...running.keys()].map(down));
+/** Stops every cluster that `clusterUp` started and that is still running. */
+export async function stopAllClusters(): Promise<void> {
+  await Promise.all([...running.keys()].map(clusterDown));
 }

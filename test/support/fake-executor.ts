@@ -95,10 +95,14 @@ export const executeInProcess: ExecuteTrial = async function* (trial, observer, 
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
   const { timeSlices, dataParent } = host;
   const slicer = new Slicer(trial.kept?.dir ?? dataParent, observer.signal, trial.isSample);
-  const real = { clock: slicer.time, timer: slicer.time, dataParent };
+  const realTimeHost = { clock: slicer.time, timer: slicer.time, dataParent };
   // Skip the rehearsal (a warm-up run), which only improves the measured values.
-  const start = { ...trial, rehearsal: [] };
-  const rows = executeRealTimeTrial(start, { ...observer, settle: slicer.settle }, real);
+  const withoutRehearsal = { ...trial, rehearsal: [] };
+  const rows = executeRealTimeTrial(
+    withoutRehearsal,
+    { ...observer, settle: slicer.settle },
+    realTimeHost,
+  );
   try {
     for (;;) {
       const step = await timeSlices.runInSlices(() => rows.next());
@@ -119,7 +123,7 @@ const settle: Settle = async (_store, isUnsettled) => {
 async function createTarget(
   run: PlannedRun,
   dir: string,
-  isLeft: boolean,
+  isPreloaded: boolean,
   options: FakeOptions,
 ): Promise<RunTarget> {
   const isDatabase = run.target === "store";
@@ -137,7 +141,7 @@ async function createTarget(
     clock: { now: () => (nowNs += 1000) },
     timer: { ...systemTimer, reference: undefined },
     checked: undefined,
-    isPreloaded: isLeft,
+    isPreloaded,
     // An engine needs the load to compute its data size. For a cluster it would only take time.
     fill: async (load) => (run.target === "engine" ? load(store) : undefined),
     open: async () => store,
@@ -160,8 +164,11 @@ async function measure(
   const speed = options.opsPerSec?.(run) ?? 1000;
   const opsPerSec = offer.kind === "open" ? Math.min(speed, offer.ratePerSec) : speed;
   const latencyNs = options.latencyNs?.(run) ?? (clients * 1e9) / speed;
-  const inTime = Math.max(1, Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec));
-  const planned = total === 0 ? inTime : Math.min(total, inTime);
+  const operationsInTimeLimit = Math.max(
+    1,
+    Math.round((maxSeconds ?? Number.POSITIVE_INFINITY) * opsPerSec),
+  );
+  const planned = total === 0 ? operationsInTimeLimit : Math.min(total, operationsInTimeLimit);
   // A timed warm-up is a separate phase, for which onRun must not be called.
   if (maxSeconds === run.workload.seconds) await options.onRun?.(run);
   const count = signal.aborted ? Math.ceil(planned / 2) : planned;

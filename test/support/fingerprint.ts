@@ -3,7 +3,7 @@ import fs from "node:fs";
 import path from "node:path";
 
 /** Returns the name, metadata and content hash of every file, to detect any modification. */
-export function fingerprint(dir: string): string[] {
+export function fingerprintFolder(dir: string): string[] {
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   const files = entries.map((entry) => path.join(entry.parentPath, entry.name)).sort();
   return [dir, ...files].map((file) => {

@@ -3,7 +3,7 @@
 import net from "node:net";
 
 /** Returns a port without a listener, by opening an ephemeral port and closing it again. */
-export function freePort(): Promise<number> {
+export function findUnusedPort(): Promise<number> {
   return new Promise((resolve) => {
     const server = net.createServer().listen(0, "127.0.0.1", () => {
       const { port } = server.address() as net.AddressInfo;
@@ -13,7 +13,7 @@ export function freePort(): Promise<number> {
 }
 
 /** Returns whether a server accepts connections on the port. */
-export function answers(port: number): Promise<boolean> {
+export function isPortOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = net.connect(port, "127.0.0.1");
     socket.once("connect", () => {

@@ -21,9 +21,9 @@ const NOISE_BYTES = 32;
 const GROWTH_BYTES_MAX = 64 * 1024 * 1024;
 
 /** The number of inputs that share one timeout. They normally take a few milliseconds in total. */
-const PIECE_INPUTS = 1000;
+const BATCH_INPUTS = 1000;
 /** Only a decoder that hangs reaches this timeout. */
-const PIECE_MS_MAX = 120_000;
+const BATCH_TIMEOUT_MS = 120_000;
 
 /** Extreme lengths and counts, encoded as fixed-width integers, as varints and as text. */
 const EXTREMES = [
@@ -31,100 +31,102 @@ const EXTREMES = [
   ...["ffffffff0f", "ffffffffffffff0f", "ffffffffffffffff7f", "80808080808080808000"],
 ]
   .map((digits) => Buffer.from(digits, "hex"))
-  .concat(["-1", "1e999", "9007199254740993", "null", "\n", "\ufeff"].map((it) => Buffer.from(it)));
+  .concat(
+    ["-1", "1e999", "9007199254740993", "null", "\n", "\ufeff"].map((text) => Buffer.from(text)),
+  );
 
-export interface Fuzzed {
+export interface FuzzTarget {
   /** Valid inputs, which the fuzzer mutates. */
   readonly samples: readonly Uint8Array[];
   /** The error codes with which the decoder may reject an input. */
-  readonly refusals: readonly string[];
+  readonly rejectionCodes: readonly string[];
   /**
    * Decodes `input`, which is a mutation of `sample`, and throws if the result is wrong. Returns
    * whether the decoder accepted the input.
    */
-  readonly takes: (input: Uint8Array, sample: Uint8Array) => boolean;
+  readonly accepts: (input: Uint8Array, sample: Uint8Array) => boolean;
 }
 
 /** Throws, naming the seed, at the first input that is neither accepted nor properly rejected. */
-export function fuzz(fuzzed: Fuzzed): void {
-  for (const sample of fuzzed.samples) {
-    if (!attempt(fuzzed, sample, sample, "an unmodified sample"))
+export function fuzz(target: FuzzTarget): void {
+  for (const sample of target.samples) {
+    if (!attempt(target, sample, sample, "an unmodified sample"))
       throw new Error("the decoder rejected an unmodified sample");
   }
   if (ONLY_SEED !== undefined) {
-    attemptSeed(fuzzed, Number(ONLY_SEED));
+    attemptSeed(target, Number(ONLY_SEED));
     return;
   }
   let seed = 0;
-  let refused = 0;
-  const runPiece = () => {
-    for (const end = Math.min(FUZZ_INPUTS, seed + PIECE_INPUTS); seed < end; seed++) {
-      if (!attemptSeed(fuzzed, seed)) refused++;
+  let rejected = 0;
+  const runBatch = () => {
+    for (const end = Math.min(FUZZ_INPUTS, seed + BATCH_INPUTS); seed < end; seed++) {
+      if (!attemptSeed(target, seed)) rejected++;
     }
   };
   while (seed < FUZZ_INPUTS) {
     try {
-      runWithin(PIECE_MS_MAX, runPiece);
+      runWithin(BATCH_TIMEOUT_MS, runBatch);
     } catch (error) {
       if ((error as { code?: string }).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
-      throw new Error(`${nameOf(seed)}: the decoder hangs`, { cause: error });
+      throw new Error(`${formatSeedVariable(seed)}: the decoder hangs`, { cause: error });
     }
   }
-  if (refused === 0)
+  if (rejected === 0)
     throw new Error("no input was rejected, so the mutations do not reach the decoder");
 }
 
 /** Runs `run` under a vm timeout, which can interrupt an endless loop whereas a timer cannot. */
-function runWithin(timeout: number, run: () => void): void {
-  runInContext("run()", createContext({ run }), { timeout });
+function runWithin(timeoutMs: number, run: () => void): void {
+  runInContext("run()", createContext({ run }), { timeout: timeoutMs });
 }
 
-function attemptSeed(fuzzed: Fuzzed, seed: number): boolean {
+function attemptSeed(target: FuzzTarget, seed: number): boolean {
   const random = new Random(seed);
-  const sample = fuzzed.samples[random.nextBelow(fuzzed.samples.length)]!;
-  const input = random.nextBelow(16) === 0 ? randomBytes(random, RANDOM_BYTES_MAX) : sample;
-  return attempt(fuzzed, damaged(input, random), sample, nameOf(seed));
+  const sample = target.samples[random.nextBelow(target.samples.length)]!;
+  const input = random.nextBelow(16) === 0 ? drawRandomBytes(random, RANDOM_BYTES_MAX) : sample;
+  return attempt(target, mutate(input, random), sample, formatSeedVariable(seed));
 }
 
-function nameOf(seed: number): string {
+function formatSeedVariable(seed: number): string {
   return `RINGBENCH_FUZZ_SEED=${seed}`;
 }
 
 function attempt(
-  { takes, refusals }: Fuzzed,
+  { accepts, rejectionCodes }: FuzzTarget,
   bytes: Uint8Array,
   sample: Uint8Array,
   name: string,
 ): boolean {
-  const input = amidNoise(bytes);
+  const input = surroundWithNoise(bytes);
   const before = getHeapStatistics().external_memory;
-  let isTaken = false;
+  let isAccepted = false;
   let failure: unknown;
   try {
-    isTaken = takes(input, sample);
+    isAccepted = accepts(input, sample);
   } catch (error) {
-    if (!refusals.includes((error as { code?: string }).code ?? "")) failure = error;
+    if (!rejectionCodes.includes((error as { code?: string }).code ?? "")) failure = error;
   }
   // This applies to rejected inputs too: the decoder may allocate before it detects the damage.
   const growth = getHeapStatistics().external_memory - before;
   if (growth > GROWTH_BYTES_MAX) failure ??= new Error(`the decoder allocated ${growth} bytes`);
-  if (failure === undefined) return isTaken;
+  if (failure === undefined) return isAccepted;
   const hex = Buffer.from(bytes).toString("hex");
   throw new Error(`${name}: ${failure}\nInput: ${hex}`, { cause: failure });
 }
 
-function amidNoise(bytes: Uint8Array): Uint8Array {
+function surroundWithNoise(bytes: Uint8Array): Uint8Array {
   const buffer = new Uint8Array(bytes.length + 2 * NOISE_BYTES).fill(0x5a);
   buffer.set(bytes, NOISE_BYTES);
   return buffer.subarray(NOISE_BYTES, NOISE_BYTES + bytes.length);
 }
 
-function randomBytes(random: Random, lengthMax: number): Uint8Array {
+function drawRandomBytes(random: Random, lengthMax: number): Uint8Array {
   return Uint8Array.from({ length: random.nextBelow(lengthMax + 1) }, () => random.nextBelow(256));
 }
 
-function damaged(sound: Uint8Array, random: Random): Uint8Array {
-  let bytes = sound;
+function mutate(original: Uint8Array, random: Random): Uint8Array {
+  let bytes = original;
   for (let edits = 1 + random.nextBelow(EDITS_MAX); edits > 0; edits--) bytes = edit(bytes, random);
   return bytes;
 }
@@ -142,7 +144,7 @@ function edit(bytes: Uint8Array, random: Random): Uint8Array {
     case 2:
       return splice(bytes, at, length, new Uint8Array(0));
     case 3:
-      return splice(bytes, at, 0, randomBytes(random, length));
+      return splice(bytes, at, 0, drawRandomBytes(random, length));
     case 4:
       return splice(bytes, at, 0, run);
     case 5: {

@@ -15,7 +15,12 @@ export interface PlantedBug {
 const ENGINES = pathToFileURL(path.resolve("engines")).href;
 
 /** Writes the module of the engine with the injected bug, and returns its path. */
-export function plantedEngine(dir: string, engine: string, name: string, bug: PlantedBug): string {
+export function writeEngineWithBug(
+  dir: string,
+  engine: string,
+  name: string,
+  bug: PlantedBug,
+): string {
   const file = path.join(dir, `${name}.mjs`);
   const target = `${ENGINES}/${bug.file}`;
   if (!fs.readFileSync(path.join("engines", bug.file), "utf8").includes(bug.from)) {

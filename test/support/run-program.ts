@@ -5,8 +5,8 @@ import path from "node:path";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 
-export function runProgram(cwd: string, ...words: readonly string[]) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...words], {
+export function runProgram(cwd: string, ...args: readonly string[]) {
+  const { status, stdout, stderr } = spawnSync(process.execPath, [MAIN, ...args], {
     encoding: "utf8",
     cwd,
   });

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { once } from "node:events";
-import { answers } from "./free-port.ts";
+import { isPortOpen } from "./free-port.ts";
 import { pause } from "./pause.ts";
 
 /** A non-root user, for servers that refuse to run as root. */
@@ -12,7 +12,7 @@ const running = new Set<ChildProcess>();
 
 /**
  * Resolves when the port accepts connections. Rejects with the program's output if it exits first.
- * The test file must call `afterAll(endServers)` while it declares its tests, because Vitest
+ * The test file must call `afterAll(stopServers)` while it declares its tests, because Vitest
  * ignores hooks that are registered later.
  */
 export async function startServer(
@@ -30,7 +30,7 @@ export async function startServer(
       printed += bytes;
     });
   }
-  while (!(await answers(port))) {
+  while (!(await isPortOpen(port))) {
     if (child.exitCode !== null) throw new Error(`${program} exited: ${printed}`);
     await pause();
   }
@@ -38,7 +38,7 @@ export async function startServer(
 }
 
 /** Stops all servers with SIGINT, so that they can clean up their shared memory. */
-export async function endServers(): Promise<void> {
+export async function stopServers(): Promise<void> {
   const ends = [...running].map(async (child) => {
     const end = once(child, "exit");
     child.kill("SIGINT");

@@ -7,13 +7,13 @@ import type { BenchContext } from "../../bench/run/context.ts";
 import { Scheduler } from "../../bench/run/scheduler.ts";
 import { systemClock } from "../../engines/storage/machine.ts";
 
-type Replaced = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
+type Overrides = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
 
 /**
  * The host reports a capacity of zero, which must not stop a round's engines from running together.
  */
 export function createHost(
-  replaced: Replaced = {},
+  overrides: Overrides = {},
 ): Pick<SideBySideOptions, "session" | "scheduler"> {
   const session = {
     clock: systemClock,
@@ -21,7 +21,7 @@ export function createHost(
     signal: new AbortController().signal,
     emit: () => {},
     warn: () => {},
-    ...replaced,
+    ...overrides,
   };
   const probe = () => Promise.reject(new Error("side-by-side engines must not be probed"));
   const scheduler = new Scheduler({

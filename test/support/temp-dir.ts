@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 
 const IN_MEMORY = "/dev/shm";
-const ROOM_BYTES_MIN = 4 * 2 ** 30;
+const FREE_BYTES_MIN = 4 * 2 ** 30;
 
 /**
  * Returns a TMPDIR in memory (/dev/shm) if that has enough free space, because stores sync often
@@ -15,10 +15,10 @@ const ROOM_BYTES_MIN = 4 * 2 ** 30;
  * `process.cwd()` and git report. On macOS the temp directory is below /var, a link to
  * /private/var.
  */
-export function tempDirVariable(given: NodeJS.ProcessEnv): { readonly TMPDIR: string } {
-  const usual = { TMPDIR: fs.realpathSync(given.TMPDIR || os.tmpdir()) };
-  const isSaid = given.TMPDIR !== undefined || given.RINGBENCH_NIGHTLY === "1";
-  if (isSaid || !fs.existsSync(IN_MEMORY)) return usual;
+export function chooseTempDirVariable(env: NodeJS.ProcessEnv): { readonly TMPDIR: string } {
+  const fallback = { TMPDIR: fs.realpathSync(env.TMPDIR || os.tmpdir()) };
+  const mustUseDefault = env.TMPDIR !== undefined || env.RINGBENCH_NIGHTLY === "1";
+  if (mustUseDefault || !fs.existsSync(IN_MEMORY)) return fallback;
   const { bavail, bsize, frsize } = fs.statfsSync(IN_MEMORY);
-  return bavail * (frsize || bsize) < ROOM_BYTES_MIN ? usual : { TMPDIR: IN_MEMORY };
+  return bavail * (frsize || bsize) < FREE_BYTES_MIN ? fallback : { TMPDIR: IN_MEMORY };
 }

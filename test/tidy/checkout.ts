@@ -13,14 +13,14 @@ const BINARY = /\.(?:png|jpg|gif|ico|woff2?|gz|zst|bin|hlog)$/;
  * Returns a predicate for ignored names. Supports only `folder/` and `*.suffix` patterns, which are
  * the only kinds in this repository's .gitignore.
  */
-export function ignoredBy(gitignore: string): (name: string, isFolder: boolean) => boolean {
+export function parseGitignore(gitignore: string): (name: string, isFolder: boolean) => boolean {
   const lines = gitignore.split("\n").filter((line) => line !== "" && !line.startsWith("#"));
   const folders = new Set(lines.filter((l) => l.endsWith("/")).map((l) => l.slice(0, -1)));
   const suffixes = lines.filter((l) => l.startsWith("*")).map((l) => l.slice(1));
-  const strange = lines.find((l) => !l.endsWith("/") && !l.startsWith("*"));
-  if (strange !== undefined)
+  const unsupported = lines.find((l) => !l.endsWith("/") && !l.startsWith("*"));
+  if (unsupported !== undefined)
     throw new Error(
-      `unsupported .gitignore pattern "${strange}"; add support for it to checkout.ts`,
+      `unsupported .gitignore pattern "${unsupported}"; add support for it to checkout.ts`,
     );
   // In a worktree `.git` is a file.
   return (name, isFolder) =>
@@ -33,17 +33,17 @@ export function readText(path: string): string {
 
 /** Returns the contents of each file, sorted and keyed by its `/`-separated path from the root. */
 export function readCheckout(): Map<string, string> {
-  const ignored = ignoredBy(readText(".gitignore"));
+  const isIgnored = parseGitignore(readText(".gitignore"));
   const paths: string[] = [];
-  const enter = (folder: string): void => {
+  const visitFolder = (folder: string): void => {
     for (const entry of readdirSync(join(ROOT, folder), { withFileTypes: true })) {
-      if (ignored(entry.name, entry.isDirectory())) continue;
+      if (isIgnored(entry.name, entry.isDirectory())) continue;
       const path = `${folder}${entry.name}`;
-      if (entry.isDirectory()) enter(`${path}/`);
+      if (entry.isDirectory()) visitFolder(`${path}/`);
       else if (entry.isFile() && !BINARY.test(path)) paths.push(path);
     }
   };
-  enter("");
+  visitFolder("");
   return new Map(paths.sort().map((path) => [path, readText(path)]));
 }
 
@@ -51,7 +51,7 @@ export function readCheckout(): Map<string, string> {
  * Returns the source files that package.json or a script runs or publishes. They are the roots of
  * the import graph.
  */
-export function entryFiles(text: string): string[] {
+export function findEntryFiles(text: string): string[] {
   const files = new Set<string>();
   for (const [, path] of text.matchAll(/"\.?\/?dist\/([\w./-]+?)(?:\.d\.ts|\.js)"/g)) {
     files.add(`${path}.ts`);

@@ -1,30 +1,30 @@
 import { expect, test } from "vitest";
-import { entryFiles, ignoredBy } from "./checkout.ts";
+import { findEntryFiles, parseGitignore } from "./checkout.ts";
 import { checkExports } from "./export-rules.ts";
-import { planted } from "./planted.ts";
+import { parseTestFiles } from "./rule-test-helpers.ts";
 
 const entries = { files: ["main.ts"], forTests: ["kit/"] };
 const check = (files: Record<string, string>) =>
-  checkExports(planted(files), entries).map(({ path, line, message }) => {
+  checkExports(parseTestFiles(files), entries).map(({ path, line, message }) => {
     const name = /imports? (\w+)/.exec(message)?.[1] ?? "";
     return `${path}:${line} ${message.startsWith("only tests") ? "tests" : "dead"} ${name}`;
   });
 
-const two = "export const x = 1;\nexport const y = 2;\n";
+const twoExports = "export const x = 1;\nexport const y = 2;\n";
 
 test("an export that is never imported is dead", () => {
-  expect(check({ "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two })).toEqual([
+  expect(check({ "main.ts": 'import { x } from "./a.ts";\n', "a.ts": twoExports })).toEqual([
     "a.ts:2 dead y",
   ]);
 });
 
 test("an aliased import counts as a use, but a mention in a comment or string does not", () => {
   const main = 'import { y as z } from "./a.ts";\n// x\nconst s = "x";\n';
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:1 dead x"]);
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual(["a.ts:1 dead x"]);
 });
 
 test("a file that is never imported is dead", () => {
-  expect(check({ "main.ts": "let a;\n", "b.ts": two })).toEqual(["b.ts:1 dead this"]);
+  expect(check({ "main.ts": "let a;\n", "b.ts": twoExports })).toEqual(["b.ts:1 dead this"]);
 });
 
 test.each([
@@ -38,7 +38,7 @@ test.each([
   'const w = new URL(built ? "./a.ts" : "./a.js", import.meta.url);\n',
   'import { x } from "./a.ts";\ntype Y = typeof import("./a.ts").y;\n',
 ])("%s uses both exports", (main) => {
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual([]);
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual([]);
 });
 
 test.each([
@@ -47,7 +47,7 @@ test.each([
   'const load = () => import("./a.ts").then((m) => m.x);\n',
   'export { x } from "./a.ts";\n',
 ])("%s uses only the export x", (main) => {
-  expect(check({ "main.ts": main, "a.ts": two })).toEqual(["a.ts:2 dead y"]);
+  expect(check({ "main.ts": main, "a.ts": twoExports })).toEqual(["a.ts:2 dead y"]);
 });
 
 test("a type is used if a used export mentions it, unless only in a function body", () => {
@@ -67,15 +67,17 @@ test("a constant is dead even if a used export mentions it", () => {
 });
 
 test("an export that only tests use is dead, unless its file is meant for tests", () => {
-  const files = { "main.ts": 'import { x } from "./a.ts";\n', "a.ts": two };
+  const files = { "main.ts": 'import { x } from "./a.ts";\n', "a.ts": twoExports };
   const test = 'import { y } from "../a.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["a.ts:2 tests y"]);
   const kit = 'import { x, y } from "../kit/a.ts";\n';
-  expect(check({ "main.ts": "let a;\n", "kit/a.ts": two, "test/a.test.ts": kit })).toEqual([]);
+  expect(check({ "main.ts": "let a;\n", "kit/a.ts": twoExports, "test/a.test.ts": kit })).toEqual(
+    [],
+  );
 });
 
 test("unused exports of helpers in test/ are dead too", () => {
-  const files = { "main.ts": "let a;\n", "test/help.ts": two };
+  const files = { "main.ts": "let a;\n", "test/help.ts": twoExports };
   const test = 'import { x } from "./help.ts";\n';
   expect(check({ ...files, "test/a.test.ts": test })).toEqual(["test/help.ts:2 dead y"]);
 });
@@ -83,14 +85,14 @@ test("unused exports of helpers in test/ are dead too", () => {
 test("entry points are read from package.json", () => {
   const text = `{"bin": {"me": "dist/bench/main.js"}, "exports": {".": {"types":
     "./dist/engines/a.d.ts"}}, "scripts": {"start": "node bench/start.ts --x"}}`;
-  expect(entryFiles(text)).toEqual(["bench/main.ts", "engines/a.ts", "bench/start.ts"]);
+  expect(findEntryFiles(text)).toEqual(["bench/main.ts", "engines/a.ts", "bench/start.ts"]);
 });
 
 test("parses folder and suffix patterns in .gitignore, and rejects other patterns", () => {
-  const ignored = ignoredBy("dist/\n*.tgz\n");
-  expect(ignored("dist", true)).toBe(true);
-  expect(ignored(".git", true)).toBe(true);
-  expect(ignored("a.tgz", false)).toBe(true);
-  expect(ignored("dist", false)).toBe(false);
-  expect(() => ignoredBy("a/b.ts\n")).toThrow("a/b.ts");
+  const isIgnored = parseGitignore("dist/\n*.tgz\n");
+  expect(isIgnored("dist", true)).toBe(true);
+  expect(isIgnored(".git", true)).toBe(true);
+  expect(isIgnored("a.tgz", false)).toBe(true);
+  expect(isIgnored("dist", false)).toBe(false);
+  expect(() => parseGitignore("a/b.ts\n")).toThrow("a/b.ts");
 });

@@ -6,9 +6,9 @@
 //  3. All other exports are dead. An export that only tests use is dead too, unless it is public
 //     API: otherwise the tests would keep unneeded code alive.
 
-import type { ExportFact, FileFacts } from "./facts.ts";
-import { targetOf } from "./import-rules.ts";
-import { isIn } from "./name-rules.ts";
+import type { ExportInfo, SourceFileInfo } from "./file-info.ts";
+import { resolveImport } from "./import-rules.ts";
+import { isPathInScope } from "./name-rules.ts";
 import type { Problem } from "./problem.ts";
 
 export interface EntryPoints {
@@ -26,18 +26,20 @@ interface Uses {
   readonly byTests: Map<string, Set<string>>;
 }
 
-export function checkExports(facts: readonly FileFacts[], entries: EntryPoints): Problem[] {
-  const uses = collectUses(facts);
-  return facts.flatMap((file) => {
+export function checkExports(files: readonly SourceFileInfo[], entries: EntryPoints): Problem[] {
+  const uses = collectUses(files);
+  return files.flatMap((file) => {
     if (entries.files.includes(file.path) || file.path.endsWith(".test.ts")) return [];
-    const testsCount = [...entries.forTests, "test/"].some((path) => isIn(path, file.path));
+    const doTestUsesCount = [...entries.forTests, "test/"].some((path) =>
+      isPathInScope(path, file.path),
+    );
     const code = uses.byCode.get(file.path);
     const tests = uses.byTests.get(file.path);
     if (code === undefined && tests === undefined) {
       return [{ path: file.path, line: 1, message: "no other file imports this file; delete it" }];
     }
-    const taken = new Set([...(code ?? []), ...(testsCount ? (tests ?? []) : [])]);
-    return deadOf(file.exports, taken).map(({ name, line }) => {
+    const usedNames = new Set([...(code ?? []), ...(doTestUsesCount ? (tests ?? []) : [])]);
+    return findDeadExports(file.exports, usedNames).map(({ name, line }) => {
       const byTests = tests !== undefined && (tests.has(name) || tests.has("*"));
       const message = byTests
         ? `only tests import ${name}; test it through its callers, or make it public API`
@@ -47,32 +49,35 @@ export function checkExports(facts: readonly FileFacts[], entries: EntryPoints):
   });
 }
 
-function collectUses(facts: readonly FileFacts[]): Uses {
+function collectUses(files: readonly SourceFileInfo[]): Uses {
   const uses: Uses = { byCode: new Map(), byTests: new Map() };
-  for (const { path, imports } of facts) {
+  for (const { path, imports } of files) {
     const table = path.startsWith("test/") ? uses.byTests : uses.byCode;
     for (const { specifier, names } of imports) {
-      const target = targetOf(path, specifier);
+      const target = resolveImport(path, specifier);
       if (target === undefined || target === path) continue;
-      const taken = table.get(target) ?? new Set();
-      for (const name of names) taken.add(name);
-      table.set(target, taken);
+      const usedNames = table.get(target) ?? new Set();
+      for (const name of names) usedNames.add(name);
+      table.set(target, usedNames);
     }
   }
   return uses;
 }
 
-function deadOf(exports: readonly ExportFact[], taken: ReadonlySet<string>): ExportFact[] {
-  if (taken.has("*")) return [];
-  const alive = new Set(exports.filter(({ name }) => taken.has(name)));
-  let grew = true;
-  while (grew) {
-    grew = false;
+function findDeadExports(
+  exports: readonly ExportInfo[],
+  usedNames: ReadonlySet<string>,
+): ExportInfo[] {
+  if (usedNames.has("*")) return [];
+  const alive = new Set(exports.filter(({ name }) => usedNames.has(name)));
+  let hasChanged = true;
+  while (hasChanged) {
+    hasChanged = false;
     for (const candidate of exports) {
       if (!candidate.isType || alive.has(candidate)) continue;
       if (![...alive].some(({ mentions }) => mentions.has(candidate.name))) continue;
       alive.add(candidate);
-      grew = true;
+      hasChanged = true;
     }
   }
   return exports.filter((e) => !alive.has(e));

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { checkHost } from "./host-rules.ts";
-import { places, planted } from "./planted.ts";
+import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
-const check = (path: string, text: string) => places(checkHost(planted({ [path]: text }), []));
+const check = (path: string, text: string) =>
+  listProblemLocations(checkHost(parseTestFiles({ [path]: text }), []));
 
 test.each([
   'console.log("a");',

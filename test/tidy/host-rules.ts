@@ -1,34 +1,37 @@
 // The library runs inside users' programs, so only the CLI may print, exit, handle signals, or
 // change the environment of its process.
 
-import type { FileFacts } from "./facts.ts";
-import { type Ban, checkBans, type Home } from "./name-rules.ts";
+import type { SourceFileInfo } from "./file-info.ts";
+import { type Ban, checkBans, type Exemption } from "./name-rules.ts";
 import type { Problem } from "./problem.ts";
 
 const LIBRARY = /^(?:bench|reports|workloads)\//;
 const PROGRAMS = /^bench\/(?:cli|micro)\//;
 
-const MEMBERS = ["stdout", "stderr", "exit", "exitCode", "abort", "chdir"].map((name) => {
+const PROCESS_MEMBERS = ["stdout", "stderr", "exit", "exitCode", "abort", "chdir"].map((name) => {
   return `process.${name}`;
 });
 
 /** Code that is exempt because it runs only in child processes that ringbench starts. */
-export const HOST_HOMES: readonly Home[] = [
+export const HOST_EXEMPTIONS: readonly Exemption[] = [
   { path: "bench/run/worker/serve.ts", reason: "a worker exits when its runner is gone" },
   { path: "bench/methods/gate/known-engine.ts", reason: "returns its result as an exit code" },
   { path: "bench/fault-suite/engine-process.ts", reason: "exits without closing its engine" },
 ];
 
-export function checkHost(facts: readonly FileFacts[], homes: readonly Home[]): Problem[] {
-  const library = facts.filter(({ path }) => LIBRARY.test(path) && !PROGRAMS.test(path));
+export function checkHost(
+  files: readonly SourceFileInfo[],
+  exemptions: readonly Exemption[],
+): Problem[] {
+  const library = files.filter(({ path }) => LIBRARY.test(path) && !PROGRAMS.test(path));
   const ban: Ban = {
     what: "the host process",
-    names: ["console", ...MEMBERS, "process.on(signal)", "process.env ="],
+    names: ["console", ...PROCESS_MEMBERS, "process.on(signal)", "process.env ="],
     modules: ["console"],
-    members: [...MEMBERS, "process.env", "module.register", "module.registerHooks"],
+    members: [...PROCESS_MEMBERS, "process.env", "module.register", "module.registerHooks"],
     instead:
       "emit an event, throw, or take an AbortSignal; only bench/cli/ may control the process",
-    homes,
+    exemptions,
   };
   return checkBans(library, [ban]);
 }

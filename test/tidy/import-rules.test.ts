@@ -1,18 +1,18 @@
 import { describe, expect, test } from "vitest";
 import {
-  checkApart,
-  checkCircles,
   checkDirections,
-  checkFolderCircles,
+  checkFolderCycles,
+  checkImportCycles,
   checkOptional,
   checkPackages,
-  packageOf,
+  checkUnreachable,
+  parsePackageName,
 } from "./import-rules.ts";
-import { places, planted } from "./planted.ts";
+import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
 describe("checkDirections", () => {
   const check = (path: string, line: string) =>
-    places(checkDirections(planted({ [path]: `${line}\n` })));
+    listProblemLocations(checkDirections(parseTestFiles({ [path]: `${line}\n` })));
 
   const bad: [string, string][] = [
     ["engines/a.ts", 'import { b } from "../bench/b.ts";'],
@@ -45,14 +45,16 @@ describe("checkDirections", () => {
 });
 
 test("checkUnreachable follows transitive imports, but not type-only imports", () => {
-  const files = planted({
+  const files = parseTestFiles({
     "bench/a.ts": 'const b = await import("./b.ts");\nimport type { D } from "./d.ts";\n',
     "bench/b.ts": 'import "./a.ts";\nimport { c } from "./c.ts";\n',
     "bench/c.ts": "",
     "bench/d.ts": "",
   });
-  expect(places(checkApart(files, "bench/a.ts", "bench/c.ts"))).toEqual(["bench/b.ts:2"]);
-  expect(checkApart(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
+  expect(listProblemLocations(checkUnreachable(files, "bench/a.ts", "bench/c.ts"))).toEqual([
+    "bench/b.ts:2",
+  ]);
+  expect(checkUnreachable(files, "bench/a.ts", "bench/d.ts")).toEqual([]);
 });
 
 test("checkFolderCycles finds a cycle between folders of bench/ whose files form no cycle", () => {
@@ -63,13 +65,15 @@ test("checkFolderCycles finds a cycle between folders of bench/ whose files form
     "bench/plan/c.ts": 'import "../quantity.ts";\nimport "../run/d.ts";\n',
     "bench/system/quantity.ts": "",
   };
-  expect(places(checkFolderCircles(planted(files)))).toEqual(["bench/plan/c.ts:2"]);
-  const oneWay = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };
-  expect(checkFolderCircles(planted(oneWay))).toEqual([]);
+  expect(listProblemLocations(checkFolderCycles(parseTestFiles(files)))).toEqual([
+    "bench/plan/c.ts:2",
+  ]);
+  const acyclic = { ...files, "bench/plan/c.ts": 'import "./b.ts";\n' };
+  expect(checkFolderCycles(parseTestFiles(acyclic))).toEqual([]);
 });
 
-describe("checkCircles", () => {
-  const check = (files: Record<string, string>) => checkCircles(planted(files));
+describe("checkImportCycles", () => {
+  const check = (files: Record<string, string>) => checkImportCycles(parseTestFiles(files));
 
   test("reports a cycle of three files once, even if it includes type-only imports", () => {
     const found = check({
@@ -78,7 +82,7 @@ describe("checkCircles", () => {
       "bench/c.ts": 'type A = import("./a.ts").A;\n',
       "bench/d.ts": "",
     });
-    expect(places(found)).toEqual(["bench/c.ts:1"]);
+    expect(listProblemLocations(found)).toEqual(["bench/c.ts:1"]);
     expect(found[0]!.message).toContain("bench/a.ts -> bench/b.ts -> bench/c.ts -> bench/a.ts");
   });
 
@@ -102,14 +106,17 @@ describe("checkPackages", () => {
     devDependencies: { vitest: "1", typescript: "1", "@types/node": "1", bench: "1" },
     scripts: { test: "vitest run", check: "tsc" },
   };
-  const all = {
+  const baseFiles = {
     "engines/a.ts": 'import { z } from "zod/mini";\n',
     "engines/native/b.ts": 'await import("@scope/native");\n',
     "bench/stores/c.ts": 'await import("driver");\n',
     "bench/micro/c.ts": 'import { Bench } from "bench";\nimport fs from "node:fs";\n',
   };
-  const check = (more: Record<string, string>, table: object = manifest) =>
-    checkPackages(planted({ ...all, ...more }), { ...manifest, ...table }).map((p) => p.message);
+  const check = (extraFiles: Record<string, string>, overrides: object = manifest) =>
+    checkPackages(parseTestFiles({ ...baseFiles, ...extraFiles }), {
+      ...manifest,
+      ...overrides,
+    }).map((p) => p.message);
 
   test("passes if all packages are declared and used", () => {
     expect(check({ "test/a.test.ts": 'import "vitest";\nimport "me/package.json";\n' })).toEqual(
@@ -148,17 +155,19 @@ describe("checkPackages", () => {
   });
 
   test("parsePackageName returns the package of a bare specifier only", () => {
-    expect(packageOf("@a/b/c.js")).toBe("@a/b");
-    expect(packageOf("a/b.js")).toBe("a");
-    expect(packageOf("node:fs")).toBeUndefined();
-    expect(packageOf("./a.ts")).toBeUndefined();
+    expect(parsePackageName("@a/b/c.js")).toBe("@a/b");
+    expect(parsePackageName("a/b.js")).toBe("a");
+    expect(parsePackageName("node:fs")).toBeUndefined();
+    expect(parsePackageName("./a.ts")).toBeUndefined();
   });
 });
 
 describe("checkOptional", () => {
   const manifest = { name: "me", optionalDependencies: { "@scope/native": "1" } };
   const check = (path: string, line: string) =>
-    places(checkOptional(planted({ [path]: `${line}\n` }), manifest, "engines/native/"));
+    listProblemLocations(
+      checkOptional(parseTestFiles({ [path]: `${line}\n` }), manifest, "engines/native/"),
+    );
   const path = "engines/native/a.ts";
 
   test("allows dynamic and type-only imports in the designated folder", () => {

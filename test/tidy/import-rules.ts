@@ -1,7 +1,7 @@
 // Rules on the direction of imports, and on the packages that files may import.
 
 import { posix } from "node:path";
-import type { FileFacts, ImportFact } from "./facts.ts";
+import type { ImportInfo, SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";
 
 /**
@@ -19,13 +19,13 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const NOT_SHIPPED = ["test/", "scripts/", "bench/micro/", "vitest.config.ts"];
 
 /** Resolves a relative specifier to a path from the root of the checkout. */
-export function targetOf(path: string, specifier: string): string | undefined {
+export function resolveImport(path: string, specifier: string): string | undefined {
   if (!specifier.startsWith(".")) return undefined;
   return posix.join(posix.dirname(path), specifier);
 }
 
 /** Returns the package of a bare specifier: `@scope/name` for `@scope/name/file.js`. */
-export function packageOf(specifier: string): string | undefined {
+export function parsePackageName(specifier: string): string | undefined {
   if (/^(?:[./]|[a-z]+:)/.test(specifier)) return undefined;
   return specifier
     .split("/")
@@ -33,13 +33,13 @@ export function packageOf(specifier: string): string | undefined {
     .join("/");
 }
 
-export function checkDirections(facts: readonly FileFacts[]): Problem[] {
-  return facts.flatMap(({ path, imports }) => {
+export function checkDirections(sources: readonly SourceFileInfo[]): Problem[] {
+  return sources.flatMap(({ path, imports }) => {
     const from = path.split("/")[0] ?? "";
     const allowed = MAY_IMPORT[from];
     if (allowed === undefined) return [];
     return imports.flatMap(({ specifier, line }) => {
-      const to = targetOf(path, specifier)?.split("/")[0];
+      const to = resolveImport(path, specifier)?.split("/")[0];
       if (to === undefined || to === from || allowed.includes(to)) return [];
       // package.json is not code; it is imported for the version number.
       if (to === "package.json") return [];
@@ -57,68 +57,75 @@ export function checkDirections(facts: readonly FileFacts[]): Problem[] {
  * file in a cycle can be understood before the others. The URLs of workers and child processes
  * (`new URL`) do not count as imports.
  */
-export function checkCircles(facts: readonly FileFacts[]): Problem[] {
-  return circlesOf(facts, (path) => path);
+export function checkImportCycles(sources: readonly SourceFileInfo[]): Problem[] {
+  return findCycles(sources, (path) => path);
 }
 
 /**
  * Finds import cycles between the direct children (folders or files) of bench/ and bench/methods/.
  */
-export function checkFolderCircles(facts: readonly FileFacts[]): Problem[] {
-  const inBench = facts.filter(({ path }) => path.startsWith("bench/"));
-  return circlesOf(inBench, (path) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0]);
+export function checkFolderCycles(sources: readonly SourceFileInfo[]): Problem[] {
+  const inBench = sources.filter(({ path }) => path.startsWith("bench/"));
+  return findCycles(inBench, (path) => /^bench\/(?:methods\/)?[^/]+/.exec(path)![0]);
 }
 
 /**
  * Reports each cycle once, at one of its imports. `toNode` maps a path to its node in the import
  * graph: the file itself, or its folder.
  */
-function circlesOf(facts: readonly FileFacts[], roomOf: (path: string) => string): Problem[] {
-  const known = new Set(facts.map(({ path }) => path));
-  const ways = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
-  for (const { path, imports } of facts) {
-    const from = ways.get(roomOf(path)) ?? [];
-    ways.set(roomOf(path), from);
+function findCycles(
+  sources: readonly SourceFileInfo[],
+  toNode: (path: string) => string,
+): Problem[] {
+  const knownPaths = new Set(sources.map(({ path }) => path));
+  const edges = new Map<string, { readonly to: string; readonly at: Omit<Problem, "message"> }[]>();
+  for (const { path, imports } of sources) {
+    const outgoing = edges.get(toNode(path)) ?? [];
+    edges.set(toNode(path), outgoing);
     for (const { specifier, kind, line } of imports) {
-      const target = kind === "url" ? undefined : targetOf(path, specifier);
-      if (target === undefined || !known.has(target)) continue;
-      const to = roomOf(target);
+      const target = kind === "url" ? undefined : resolveImport(path, specifier);
+      if (target === undefined || !knownPaths.has(target)) continue;
+      const to = toNode(target);
       // A file that imports itself is a cycle too.
-      if (to !== roomOf(path) || target === path) from.push({ to, at: { path, line } });
+      if (to !== toNode(path) || target === path) outgoing.push({ to, at: { path, line } });
     }
   }
   const problems: Problem[] = [];
   const done = new Set<string>();
-  const way: string[] = [];
-  const visit = (room: string): void => {
-    way.push(room);
-    for (const { to, at } of ways.get(room)!) {
+  const stack: string[] = [];
+  const visit = (node: string): void => {
+    stack.push(node);
+    for (const { to, at } of edges.get(node)!) {
       if (done.has(to)) continue;
-      const start = way.indexOf(to);
+      const start = stack.indexOf(to);
       if (start === -1) {
         visit(to);
         continue;
       }
-      const circle = [...way.slice(start), to].join(" -> ");
+      const cycle = [...stack.slice(start), to].join(" -> ");
       const message =
-        `import cycle: ${circle}; merge these modules, or move the ` +
+        `import cycle: ${cycle}; merge these modules, or move the ` +
         "shared code to a separate module";
       problems.push({ ...at, message });
     }
-    way.pop();
-    done.add(room);
+    stack.pop();
+    done.add(node);
   };
-  for (const room of ways.keys()) if (!done.has(room)) visit(room);
+  for (const node of edges.keys()) if (!done.has(node)) visit(node);
   return problems;
 }
 
 /** Checks that `from` does not import `to` at run time, either directly or transitively. */
-export function checkApart(facts: readonly FileFacts[], from: string, to: string): Problem[] {
-  const files = new Map(facts.map((file) => [file.path, file]));
+export function checkUnreachable(
+  sources: readonly SourceFileInfo[],
+  from: string,
+  to: string,
+): Problem[] {
+  const files = new Map(sources.map((file) => [file.path, file]));
   const reached = new Set([from]);
   for (const path of reached) {
     for (const { specifier, typeOnly, line } of files.get(path)?.imports ?? []) {
-      const target = typeOnly ? undefined : targetOf(path, specifier);
+      const target = typeOnly ? undefined : resolveImport(path, specifier);
       if (target === to)
         return [{ path, line, message: `${from} must not import ${to}, even transitively` }];
       if (target !== undefined) reached.add(target);
@@ -145,23 +152,23 @@ const COMMANDS: Readonly<Record<string, string>> = {
 };
 
 /** Checks that every imported package is declared, and that every declared package is used. */
-export function checkPackages(facts: readonly FileFacts[], manifest: Manifest): Problem[] {
+export function checkPackages(sources: readonly SourceFileInfo[], manifest: Manifest): Problem[] {
   const { dependencies, optionalDependencies, peerDependencies } = manifest;
   const shippedNames = { ...dependencies, ...optionalDependencies, ...peerDependencies };
   const allNames = { ...shippedNames, ...manifest.devDependencies, [manifest.name]: "" };
   const problems: Problem[] = [];
   const used = { shipped: new Set<string>(), anywhere: new Set<string>() };
-  for (const file of facts) {
+  for (const file of sources) {
     const shipped = !NOT_SHIPPED.some((folder) => file.path.startsWith(folder));
     for (const { specifier, line, typeOnly } of file.imports) {
-      const name = packageOf(specifier);
+      const name = parsePackageName(specifier);
       if (name === undefined) continue;
       const declared = shipped && !typeOnly ? { ...shippedNames, [manifest.name]: "" } : allNames;
       if (name in declared) continue;
       const message = `${name} is not declared as a dependency; add it to package.json`;
       problems.push({ path: file.path, line, message });
     }
-    for (const name of packagesNamed(file, Object.keys(allNames))) {
+    for (const name of findReferencedPackages(file, Object.keys(allNames))) {
       used.anywhere.add(name);
       if (shipped) used.shipped.add(name);
     }
@@ -185,7 +192,7 @@ export function checkPackages(facts: readonly FileFacts[], manifest: Manifest): 
  * Returns the packages that a file imports or names in a string, as in
  * `import.meta.resolve("chart.js/...")`.
  */
-function packagesNamed(file: FileFacts, names: readonly string[]): string[] {
+function findReferencedPackages(file: SourceFileInfo, names: readonly string[]): string[] {
   const specifiers = [...file.imports.map((i) => i.specifier), ...file.strings];
   return names.filter((name) => specifiers.some((s) => s === name || s.startsWith(`${name}/`)));
 }
@@ -195,22 +202,22 @@ function packagesNamed(file: FileFacts, names: readonly string[]): string[] {
  * that ringbench works without them.
  */
 export function checkOptional(
-  facts: readonly FileFacts[],
+  sources: readonly SourceFileInfo[],
   manifest: Manifest,
-  home: string,
+  allowedPath: string,
 ): Problem[] {
   const optional = new Set(Object.keys(manifest.optionalDependencies ?? {}));
-  return facts.flatMap(({ path, imports }) =>
+  return sources.flatMap(({ path, imports }) =>
     imports
-      .filter(({ specifier }) => optional.has(packageOf(specifier) ?? ""))
-      .flatMap((found) => optionalProblem(path, found, home)),
+      .filter(({ specifier }) => optional.has(parsePackageName(specifier) ?? ""))
+      .flatMap((imported) => checkOptionalImport(path, imported, allowedPath)),
   );
 }
 
-function optionalProblem(path: string, found: ImportFact, home: string): Problem[] {
-  const { specifier, line, kind, typeOnly } = found;
-  if (!path.startsWith(home)) {
-    const message = `${specifier} is optional; use it through the module in ${home}`;
+function checkOptionalImport(path: string, imported: ImportInfo, allowedPath: string): Problem[] {
+  const { specifier, line, kind, typeOnly } = imported;
+  if (!path.startsWith(allowedPath)) {
+    const message = `${specifier} is optional; use it through the module in ${allowedPath}`;
     return [{ path, line, message }];
   }
   if (typeOnly || kind === "dynamic") return [];

@@ -1,11 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { BANS } from "./homes.ts";
-import { type Ban, checkBans, checkSyntax, isIn } from "./name-rules.ts";
-import { places, planted } from "./planted.ts";
+import { BANS } from "./bans.ts";
+import { type Ban, checkBans, checkSyntax, isPathInScope } from "./name-rules.ts";
+import { listProblemLocations, parseTestFiles } from "./rule-test-helpers.ts";
 
 /** The real bans without their exemptions, which are tested separately. */
-const bans = BANS.map((ban): Ban => ({ ...ban, homes: [] }));
-const check = (text: string) => places(checkBans(planted({ "engines/a.ts": text }), bans));
+const bans = BANS.map((ban): Ban => ({ ...ban, exemptions: [] }));
+const check = (text: string) =>
+  listProblemLocations(checkBans(parseTestFiles({ "engines/a.ts": text }), bans));
 
 describe("checkBans", () => {
   const bad = [
@@ -79,36 +80,39 @@ describe("checkBans", () => {
     expect(check(`${line}\n`)).toEqual([]);
   });
 
-  const clock: Ban = {
+  const clockBan: Ban = {
     ...bans[0]!,
-    homes: [{ path: "bench/measure/clock.ts", reason: "the real clock" }],
+    exemptions: [{ path: "bench/measure/clock.ts", reason: "the real clock" }],
   };
 
   test("the message says what to use instead", () => {
-    const facts = planted({
+    const files = parseTestFiles({
       "bench/measure/clock.ts": "Date.now();\n",
       "bench/a.ts": "Date.now();\n",
     });
-    const [problem, ...others] = checkBans(facts, [clock]);
+    const [problem, ...others] = checkBans(files, [clockBan]);
     expect(problem?.message).toMatch(/^Date\.now uses a real clock; take .* as a parameter/);
     expect(others).toEqual([]);
   });
 
   test("reports an exemption that is no longer needed", () => {
-    const [problem] = checkBans(planted({ "bench/measure/clock.ts": "let a;\n" }), [clock]);
+    const [problem] = checkBans(parseTestFiles({ "bench/measure/clock.ts": "let a;\n" }), [
+      clockBan,
+    ]);
     expect(problem?.message).toContain('"bench/measure/clock.ts" no longer uses a real clock');
   });
 
   test("an exemption matches one file, or a folder if it ends with a slash", () => {
-    expect(isIn("engines/storage/", "engines/storage/x.ts")).toBe(true);
-    expect(isIn("engines/storage/", "engines/iota.ts")).toBe(false);
-    expect(isIn("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
-    expect(isIn("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
+    expect(isPathInScope("engines/storage/", "engines/storage/x.ts")).toBe(true);
+    expect(isPathInScope("engines/storage/", "engines/iota.ts")).toBe(false);
+    expect(isPathInScope("bench/measure/clock.ts", "bench/measure/clock.ts")).toBe(true);
+    expect(isPathInScope("bench/measure/clock.ts", "bench/clock.tsx")).toBe(false);
   });
 });
 
 describe("checkSyntax", () => {
-  const check = (text: string) => places(checkSyntax(planted({ "a.ts": text }), ["b.ts"]));
+  const check = (text: string) =>
+    listProblemLocations(checkSyntax(parseTestFiles({ "a.ts": text }), ["b.ts"]));
 
   const bad = [
     "enum A { B }",
@@ -132,6 +136,6 @@ describe("checkSyntax", () => {
   });
 
   test("allows a default export in a file whose tool requires one", () => {
-    expect(checkSyntax(planted({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
+    expect(checkSyntax(parseTestFiles({ "b.ts": "export default 1;\n" }), ["b.ts"])).toEqual([]);
   });
 });

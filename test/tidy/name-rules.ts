@@ -1,10 +1,10 @@
 // Checks the bans on globals and modules that access the outside world. Each may be used only in
 // the files that bans.ts exempts.
 
-import type { FileFacts } from "./facts.ts";
+import type { SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";
 
-export interface Home {
+export interface Exemption {
   /** The path of a file, or of a folder with a trailing slash. */
   readonly path: string;
   /** Why the exemption is needed. It is never printed, and exists for code reviewers. */
@@ -24,33 +24,35 @@ export interface Ban {
   readonly members: readonly string[];
   /** The advice in messages. */
   readonly instead: string;
-  readonly homes: readonly Home[];
+  readonly exemptions: readonly Exemption[];
 }
 
 /** Returns true if `path` equals `scope`, or is inside it if `scope` ends with a slash. */
-export function isIn(home: string, path: string): boolean {
-  return home.endsWith("/") ? path.startsWith(home) : path === home;
+export function isPathInScope(scope: string, path: string): boolean {
+  return scope.endsWith("/") ? path.startsWith(scope) : path === scope;
 }
 
-export function checkBans(facts: readonly FileFacts[], bans: readonly Ban[]): Problem[] {
+export function checkBans(files: readonly SourceFileInfo[], bans: readonly Ban[]): Problem[] {
   return bans.flatMap((ban) => {
-    const used = new Set<string>();
+    const usedExemptions = new Set<string>();
     const problems: Problem[] = [];
-    for (const file of facts) {
-      const uses = usesOf(file, ban);
+    for (const file of files) {
+      const uses = findBannedUses(file, ban);
       if (uses.length === 0) continue;
-      const homes = ban.homes.filter((home) => isIn(home.path, file.path));
-      for (const home of homes) used.add(home.path);
-      if (homes.length > 0) continue;
+      const exemptions = ban.exemptions.filter((exemption) =>
+        isPathInScope(exemption.path, file.path),
+      );
+      for (const exemption of exemptions) usedExemptions.add(exemption.path);
+      if (exemptions.length > 0) continue;
       for (const { name, line } of uses) {
         const message = `${name} uses ${ban.what}; ${ban.instead}`;
         problems.push({ path: file.path, line, message });
       }
     }
-    for (const home of ban.homes) {
-      if (used.has(home.path)) continue;
-      const message = `"${home.path}" no longer uses ${ban.what}; remove its exemption`;
-      problems.push({ path: "test/tidy/homes.ts", line: 1, message });
+    for (const exemption of ban.exemptions) {
+      if (usedExemptions.has(exemption.path)) continue;
+      const message = `"${exemption.path}" no longer uses ${ban.what}; remove its exemption`;
+      problems.push({ path: "test/tidy/bans.ts", line: 1, message });
     }
     return problems;
   });
@@ -61,7 +63,7 @@ interface Use {
   readonly line: number;
 }
 
-function usesOf(file: FileFacts, ban: Ban): Use[] {
+function findBannedUses(file: SourceFileInfo, ban: Ban): Use[] {
   const uses: Use[] = file.names.filter(({ name }) =>
     ban.names.some((banned) => name === banned || name.startsWith(`${banned}.`)),
   );
@@ -81,22 +83,22 @@ function usesOf(file: FileFacts, ban: Ban): Use[] {
  * tool requires to have a default export.
  */
 export function checkSyntax(
-  facts: readonly FileFacts[],
-  defaultExportHomes: readonly string[],
+  files: readonly SourceFileInfo[],
+  defaultExportFiles: readonly string[],
 ): Problem[] {
-  const instead = {
+  const alternatives = {
     enum: "a const object and a union of its values",
     namespace: "a module",
     "default export": "a named export",
     "export *": "a list of the exported names",
   } as const;
-  return facts.flatMap(({ path, syntax }) =>
+  return files.flatMap(({ path, syntax }) =>
     syntax
-      .filter(({ what }) => what !== "default export" || !defaultExportHomes.includes(path))
+      .filter(({ what }) => what !== "default export" || !defaultExportFiles.includes(path))
       .map(({ what, line }) => ({
         path,
         line,
-        message: `${what} is not allowed; use ${instead[what]} instead`,
+        message: `${what} is not allowed; use ${alternatives[what]} instead`,
       })),
   );
 }

@@ -3,16 +3,16 @@
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { DeclarationFact } from "./facts.ts";
-import { lineOf, walk } from "./tree.ts";
+import type { DeclarationInfo } from "./file-info.ts";
+import { getNodeLine, walk } from "./tree.ts";
 
-export function readDeclarations(file: SourceFile): DeclarationFact[] {
-  const found: DeclarationFact[] = [];
+export function readDeclarations(file: SourceFile): DeclarationInfo[] {
+  const found: DeclarationInfo[] = [];
   walk(file, (node) => {
     if (!is.isIdentifier(node) && !is.isPrivateIdentifier(node)) return undefined;
     const { parent } = node;
     if (!("name" in parent) || parent.name !== node || takesNameFromElsewhere(parent)) return false;
-    found.push({ name: node.text, isField: isField(parent), line: lineOf(file, node) });
+    found.push({ name: node.text, isField: isField(parent), line: getNodeLine(file, node) });
     return false;
   });
   return found;

@@ -3,36 +3,36 @@
 import type { Node, SourceFile, Statement } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { ExportFact } from "./facts.ts";
-import { lineOf, walk } from "./tree.ts";
+import type { ExportInfo } from "./file-info.ts";
+import { getNodeLine, walk } from "./tree.ts";
 
-export function readExports(file: SourceFile): ExportFact[] {
+export function readExports(file: SourceFile): ExportInfo[] {
   const declared = new Map<string, Statement>();
   for (const statement of file.statements) {
-    for (const name of declaredNames(statement)) declared.set(name, statement);
+    for (const name of listDeclaredNames(statement)) declared.set(name, statement);
   }
-  const found: ExportFact[] = [];
+  const found: ExportInfo[] = [];
   for (const statement of file.statements) {
-    const line = lineOf(file, statement);
+    const line = getNodeLine(file, statement);
     if (is.isExportDeclaration(statement)) {
       const clause = statement.exportClause;
       if (clause === undefined || !is.isNamedExports(clause)) continue;
-      const handedOn = statement.moduleSpecifier !== undefined;
+      const isReexport = statement.moduleSpecifier !== undefined;
       for (const element of clause.elements) {
         const origin = declared.get((element.propertyName ?? element.name).text);
-        const mentions = origin === undefined ? new Set<string>() : mentionsOf(origin);
+        const mentions = origin === undefined ? new Set<string>() : collectMentions(origin);
         const isType = origin !== undefined && isTypeStatement(origin);
-        found.push({ name: element.name.text, line, isType, handedOn, mentions });
+        found.push({ name: element.name.text, line, isType, isReexport, mentions });
       }
       continue;
     }
     if (!isExported(statement)) continue;
-    const mentions = mentionsOf(statement);
+    const mentions = collectMentions(statement);
     const isType = isTypeStatement(statement);
-    for (const name of declaredNames(statement)) {
+    for (const name of listDeclaredNames(statement)) {
       // A constant and a type with the same name count as one export.
       if (found.some((e) => e.name === name)) continue;
-      found.push({ name, line, isType, handedOn: false, mentions });
+      found.push({ name, line, isType, isReexport: false, mentions });
     }
   }
   return found;
@@ -47,7 +47,7 @@ function isExported(statement: Statement): boolean {
   return modifiers?.some((m) => m.kind === SyntaxKind.ExportKeyword) ?? false;
 }
 
-function declaredNames(statement: Statement): string[] {
+function listDeclaredNames(statement: Statement): string[] {
   if (is.isVariableStatement(statement)) {
     const names: string[] = [];
     for (const declaration of statement.declarationList.declarations) {
@@ -69,7 +69,7 @@ function declaredNames(statement: Statement): string[] {
   return [];
 }
 
-function mentionsOf(statement: Statement): Set<string> {
+function collectMentions(statement: Statement): Set<string> {
   const names = new Set<string>();
   walk(statement, (node) => {
     if (is.isBlock(node)) return false;

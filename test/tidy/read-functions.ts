@@ -4,20 +4,20 @@
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { FunctionFact } from "./facts.ts";
-import { dottedName, lineAt, lineOf, walk } from "./tree.ts";
+import type { FunctionInfo } from "./file-info.ts";
+import { getDottedName, getLineAtOffset, getNodeLine, walk } from "./tree.ts";
 
-export function readFunctions(file: SourceFile): FunctionFact[] {
-  const found: FunctionFact[] = [];
+export function readFunctions(file: SourceFile): FunctionInfo[] {
+  const found: FunctionInfo[] = [];
   const seen = new Map<string, number>();
   walk(file, (node) => {
     if (!is.isFunctionLikeDeclaration(node) || !("body" in node) || !node.body) return undefined;
-    if (isChapter(node)) return undefined;
-    const base = nameOf(node);
+    if (isDescribeCallback(node)) return undefined;
+    const base = getFunctionName(node);
     const count = (seen.get(base) ?? 0) + 1;
     seen.set(base, count);
-    const line = lineOf(file, node);
-    const lines = lineAt(file.text, node.getEnd()) - line + 1;
+    const line = getNodeLine(file, node);
+    const lines = getLineAtOffset(file.text, node.getEnd()) - line + 1;
     found.push({ name: count === 1 ? base : `${base}~${count}`, line, lines });
     return undefined;
   });
@@ -25,42 +25,42 @@ export function readFunctions(file: SourceFile): FunctionFact[] {
 }
 
 /** Returns the first identifier of a callee: `describe` for `describe.skipIf(x)("name", f)`. */
-function rootCallee(node: Node): string {
-  if (is.isCallExpression(node)) return rootCallee(node.expression);
-  if (is.isTaggedTemplateExpression(node)) return rootCallee(node.tag);
-  return dottedName(node)?.split(".")[0] ?? "";
+function getRootCallee(node: Node): string {
+  if (is.isCallExpression(node)) return getRootCallee(node.expression);
+  if (is.isTaggedTemplateExpression(node)) return getRootCallee(node.tag);
+  return getDottedName(node)?.split(".")[0] ?? "";
 }
 
-function isChapter(node: Node): boolean {
+function isDescribeCallback(node: Node): boolean {
   const { parent } = node;
-  return is.isCallExpression(parent) && rootCallee(parent.expression) === "describe";
+  return is.isCallExpression(parent) && getRootCallee(parent.expression) === "describe";
 }
 
-function nameOf(node: Node): string {
-  const own = ownName(node);
+function getFunctionName(node: Node): string {
+  const own = getDeclaredName(node);
   const { parent } = node;
   if (is.isClassDeclaration(parent) || is.isClassExpression(parent)) {
     return `${parent.name?.text ?? "class"}.${own ?? "constructor"}`;
   }
   if (own !== undefined) return own;
   if (is.isVariableDeclaration(parent) || is.isPropertyAssignment(parent)) {
-    return textOf(parent.name);
+    return getNameText(parent.name);
   }
-  if (is.isPropertyDeclaration(parent)) return textOf(parent.name);
+  if (is.isPropertyDeclaration(parent)) return getNameText(parent.name);
   if (is.isCallExpression(parent)) {
     const title = parent.arguments[0];
-    const callee = dottedName(parent.expression) ?? rootCallee(parent.expression);
+    const callee = getDottedName(parent.expression) ?? getRootCallee(parent.expression);
     const named = title !== undefined && is.isStringLiteral(title);
     return named ? `${callee}(${title.text})` : `${callee}()`;
   }
   return "function";
 }
 
-function ownName(node: Node): string | undefined {
+function getDeclaredName(node: Node): string | undefined {
   const name = "name" in node ? (node.name as Node | undefined) : undefined;
-  return name === undefined ? undefined : textOf(name);
+  return name === undefined ? undefined : getNameText(name);
 }
 
-function textOf(name: Node): string {
+function getNameText(name: Node): string {
   return "text" in name ? String(name.text) : name.getText();
 }

@@ -4,27 +4,28 @@
 import type { CallExpression, Node, SourceFile, Statement } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { ImportFact } from "./facts.ts";
-import { dottedName, lineOf, walk } from "./tree.ts";
+import type { ImportInfo } from "./file-info.ts";
+import { getDottedName, getNodeLine, walk } from "./tree.ts";
 
-const ANY = ["*"];
+const ANY_NAME = ["*"];
 
-export function readImports(file: SourceFile): ImportFact[] {
-  const found: ImportFact[] = [];
+export function readImports(file: SourceFile): ImportInfo[] {
+  const found: ImportInfo[] = [];
   for (const statement of file.statements) {
-    const fact = topLevel(file, statement);
-    if (fact !== undefined) found.push(fact);
+    const imported = readTopLevelImport(file, statement);
+    if (imported !== undefined) found.push(imported);
   }
   walk(file, (node) => {
-    const fact = typeImport(file, node) ?? dynamicImport(file, node) ?? moduleUrl(file, node);
-    if (fact !== undefined) found.push(fact);
+    const imported =
+      readTypeImport(file, node) ?? readDynamicImport(file, node) ?? readModuleUrl(file, node);
+    if (imported !== undefined) found.push(imported);
     return undefined;
   });
   return found;
 }
 
-function topLevel(file: SourceFile, node: Statement): ImportFact | undefined {
-  const line = lineOf(file, node);
+function readTopLevelImport(file: SourceFile, node: Statement): ImportInfo | undefined {
+  const line = getNodeLine(file, node);
   if (is.isImportDeclaration(node) && is.isStringLiteral(node.moduleSpecifier)) {
     const specifier = node.moduleSpecifier.text;
     const clause = node.importClause;
@@ -35,7 +36,7 @@ function topLevel(file: SourceFile, node: Statement): ImportFact | undefined {
     const bindings = clause.namedBindings;
     let typeOnly = clause.phaseModifier === SyntaxKind.TypeKeyword;
     if (bindings !== undefined && is.isNamespaceImport(bindings)) {
-      names.push(...membersUsed(file, bindings.name.text));
+      names.push(...findUsedMembers(file, bindings.name.text));
     } else if (bindings !== undefined) {
       for (const e of bindings.elements) names.push((e.propertyName ?? e.name).text);
       const erased = bindings.elements.every((e) => e.isTypeOnly);
@@ -47,7 +48,7 @@ function topLevel(file: SourceFile, node: Statement): ImportFact | undefined {
     if (!is.isStringLiteral(node.moduleSpecifier)) return undefined;
     const clause = node.exportClause;
     const named = clause !== undefined && is.isNamedExports(clause);
-    const names = named ? clause.elements.map((e) => (e.propertyName ?? e.name).text) : ANY;
+    const names = named ? clause.elements.map((e) => (e.propertyName ?? e.name).text) : ANY_NAME;
     const { isTypeOnly: typeOnly, moduleSpecifier } = node;
     return { specifier: moduleSpecifier.text, kind: "export", typeOnly, line, names };
   }
@@ -58,7 +59,7 @@ function topLevel(file: SourceFile, node: Statement): ImportFact | undefined {
  * Returns the members of a namespace import that the file uses, with "*" if the namespace object
  * itself is passed on.
  */
-function membersUsed(file: SourceFile, namespace: string): readonly string[] {
+function findUsedMembers(file: SourceFile, namespace: string): readonly string[] {
   const names = new Set<string>();
   walk(file, (node) => {
     if (!is.isIdentifier(node) || node.text !== namespace) return undefined;
@@ -74,23 +75,23 @@ function membersUsed(file: SourceFile, namespace: string): readonly string[] {
   return [...names];
 }
 
-function typeImport(file: SourceFile, node: Node): ImportFact | undefined {
+function readTypeImport(file: SourceFile, node: Node): ImportInfo | undefined {
   if (!is.isImportTypeNode(node) || !is.isLiteralTypeNode(node.argument)) return undefined;
   if (!is.isStringLiteral(node.argument.literal)) return undefined;
   const specifier = node.argument.literal.text;
   let first: Node | undefined = node.qualifier;
   while (first !== undefined && is.isQualifiedName(first)) first = first.left;
   const names = first !== undefined && is.isIdentifier(first) ? [first.text] : [];
-  return { specifier, kind: "type", typeOnly: true, line: lineOf(file, node), names };
+  return { specifier, kind: "type", typeOnly: true, line: getNodeLine(file, node), names };
 }
 
-function dynamicImport(file: SourceFile, node: Node): ImportFact | undefined {
+function readDynamicImport(file: SourceFile, node: Node): ImportInfo | undefined {
   if (!is.isCallExpression(node)) return undefined;
   if (node.expression.kind !== SyntaxKind.ImportKeyword) return undefined;
   const target = node.arguments[0];
   if (target === undefined || !is.isStringLiteral(target)) return undefined;
-  const line = lineOf(file, node);
-  const names = namesTaken(node) ?? ANY;
+  const line = getNodeLine(file, node);
+  const names = findDynamicImportNames(node) ?? ANY_NAME;
   return { specifier: target.text, kind: "dynamic", typeOnly: false, line, names };
 }
 
@@ -98,13 +99,14 @@ function dynamicImport(file: SourceFile, node: Node): ImportFact | undefined {
  * Returns the names that a dynamic import uses, or undefined if the surrounding code does not show
  * them.
  */
-function namesTaken(call: CallExpression): string[] | undefined {
-  let at: Node = call;
-  while (is.isAwaitExpression(at.parent) || is.isParenthesizedExpression(at.parent)) at = at.parent;
-  const { parent } = at;
-  if (is.isVariableDeclaration(parent)) return patternNames(parent.name);
+function findDynamicImportNames(call: CallExpression): string[] | undefined {
+  let outermost: Node = call;
+  while (is.isAwaitExpression(outermost.parent) || is.isParenthesizedExpression(outermost.parent))
+    outermost = outermost.parent;
+  const { parent } = outermost;
+  if (is.isVariableDeclaration(parent)) return listPatternNames(parent.name);
   if (!is.isPropertyAccessExpression(parent)) return undefined;
-  if (at !== call) return [parent.name.text];
+  if (outermost !== call) return [parent.name.text];
   if (parent.name.text !== "then" || !is.isCallExpression(parent.parent)) return undefined;
   const callback = parent.parent.arguments[0];
   if (callback === undefined || !is.isArrowFunction(callback)) return undefined;
@@ -114,14 +116,14 @@ function namesTaken(call: CallExpression): string[] | undefined {
     const { expression, name } = callback.body;
     if (is.isIdentifier(expression) && expression.text === parameter.name.text) return [name.text];
   }
-  return patternNames(parameter.name);
+  return listPatternNames(parameter.name);
 }
 
 /**
  * Returns the property names in a pattern such as `{ a, b: c }`, or undefined for a plain
  * identifier or a pattern with a rest element.
  */
-export function patternNames(pattern: Node): string[] | undefined {
+export function listPatternNames(pattern: Node): string[] | undefined {
   if (!is.isObjectBindingPattern(pattern)) return undefined;
   const names: string[] = [];
   for (const element of pattern.elements) {
@@ -133,14 +135,14 @@ export function patternNames(pattern: Node): string[] | undefined {
 }
 
 /** Reads `new URL("./x.ts", import.meta.url)`, which refers to a worker or an asset. */
-function moduleUrl(file: SourceFile, node: Node): ImportFact | undefined {
-  if (!is.isNewExpression(node) || dottedName(node.expression) !== "URL") return undefined;
+function readModuleUrl(file: SourceFile, node: Node): ImportInfo | undefined {
+  if (!is.isNewExpression(node) || getDottedName(node.expression) !== "URL") return undefined;
   let [target, base] = node.arguments ?? [];
   if (target === undefined || base === undefined) return undefined;
   // A module that chooses the extension at run time lists the source file first: `c ? "./x.ts" :
   // "./x.js"`.
   if (is.isConditionalExpression(target)) target = target.whenTrue;
-  if (!is.isStringLiteral(target) || dottedName(base) !== "import.meta.url") return undefined;
-  const line = lineOf(file, node);
-  return { specifier: target.text, kind: "url", typeOnly: false, line, names: ANY };
+  if (!is.isStringLiteral(target) || getDottedName(base) !== "import.meta.url") return undefined;
+  const line = getNodeLine(file, node);
+  return { specifier: target.text, kind: "url", typeOnly: false, line, names: ANY_NAME };
 }

@@ -4,35 +4,36 @@
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import { SyntaxKind } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { NameFact } from "./facts.ts";
-import { patternNames } from "./read-imports.ts";
-import { dottedName, lineOf, walk } from "./tree.ts";
+import type { GlobalUse } from "./file-info.ts";
+import { listPatternNames } from "./read-imports.ts";
+import { getDottedName, getNodeLine, walk } from "./tree.ts";
 
-export function readNames(file: SourceFile): NameFact[] {
-  const found: NameFact[] = [];
-  const add = (name: string, node: Node) => void found.push({ name, line: lineOf(file, node) });
+export function readNames(file: SourceFile): GlobalUse[] {
+  const found: GlobalUse[] = [];
+  const add = (name: string, node: Node) =>
+    void found.push({ name, line: getNodeLine(file, node) });
   walk(file, (node) => {
     if (is.isTypeQueryNode(node) || is.isImportDeclaration(node)) return false;
     if (is.isNewExpression(node) && !node.arguments?.length) {
-      const name = dottedName(node.expression);
+      const name = getDottedName(node.expression);
       if (name === "Date") add("new Date()", node);
     }
-    if (is.isCallExpression(node) && dottedName(node.expression) === "Date") add("Date()", node);
+    if (is.isCallExpression(node) && getDottedName(node.expression) === "Date") add("Date()", node);
     if (is.isCallExpression(node) && node.expression.kind === SyntaxKind.ImportKeyword) {
       const target = node.arguments[0];
       if (target === undefined || !is.isStringLiteral(target)) add("import()", node);
     }
     for (const name of readProcessEffects(node)) add(name, node);
     if (is.isVariableDeclaration(node) && node.initializer !== undefined) {
-      const name = dottedName(node.initializer);
-      const members = name === undefined ? [] : (patternNames(node.name) ?? []);
+      const name = getDottedName(node.initializer);
+      const members = name === undefined ? [] : (listPatternNames(node.name) ?? []);
       for (const member of members) add(`${name}.${member}`.replace(/^globalThis\./, ""), node);
     }
     if (is.isIdentifier(node)) {
       if (isReference(node)) add(node.text, node);
       return undefined;
     }
-    const name = dottedName(node);
+    const name = getDottedName(node);
     if (name === undefined) return undefined;
     add(name, node);
     return false;
@@ -40,8 +41,9 @@ export function readNames(file: SourceFile): NameFact[] {
   return found;
 }
 
-const LISTENS = /^process\.(?:on|once|addListener|prependListener|prependOnceListener)$/;
-const MUTATES = /^(?:Object\.(?:assign|defineProperty)|Reflect\.(?:set|deleteProperty))$/;
+const LISTENER_METHODS = /^process\.(?:on|once|addListener|prependListener|prependOnceListener)$/;
+const MUTATING_FUNCTIONS =
+  /^(?:Object\.(?:assign|defineProperty)|Reflect\.(?:set|deleteProperty))$/;
 
 /**
  * Detects two effects that a dotted name does not reveal: installing a signal handler (reported as
@@ -50,15 +52,15 @@ const MUTATES = /^(?:Object\.(?:assign|defineProperty)|Reflect\.(?:set|deletePro
 function readProcessEffects(node: Node): string[] {
   let written: Node | undefined;
   if (is.isCallExpression(node)) {
-    const callee = dottedName(node.expression) ?? "";
+    const callee = getDottedName(node.expression) ?? "";
     const [first] = node.arguments;
-    if (LISTENS.test(callee) && first !== undefined) {
+    if (LISTENER_METHODS.test(callee) && first !== undefined) {
       // An event that is not a literal may be a signal.
       return is.isStringLiteral(first) && !first.text.startsWith("SIG")
         ? []
         : ["process.on(signal)"];
     }
-    if (MUTATES.test(callee)) written = first;
+    if (MUTATING_FUNCTIONS.test(callee)) written = first;
   }
   if (is.isDeleteExpression(node)) written = node.expression;
   if (is.isBinaryExpression(node)) {
@@ -67,7 +69,7 @@ function readProcessEffects(node: Node): string[] {
     if (assigns) written = node.left;
   }
   if (written !== undefined && is.isElementAccessExpression(written)) written = written.expression;
-  const name = written && dottedName(written);
+  const name = written && getDottedName(written);
   return /^process\.env(?:\.|$)/.test(name ?? "") ? ["process.env ="] : [];
 }
 

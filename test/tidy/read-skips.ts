@@ -7,19 +7,25 @@
 
 import type { Node, SourceFile } from "typescript/unstable/ast";
 import * as is from "typescript/unstable/ast/is";
-import type { SkipFact } from "./facts.ts";
-import { dottedName, lineOf, walk } from "./tree.ts";
+import type { SkippableTest } from "./file-info.ts";
+import { getDottedName, getNodeLine, walk } from "./tree.ts";
 
-const DECLARERS = new Set(["test", "it", "describe", "suite"]);
-const SKIPPERS = new Set(["skip", "skipIf", "runIf", "todo"]);
+const TEST_FUNCTIONS = new Set(["test", "it", "describe", "suite"]);
+const SKIP_MODIFIERS = new Set(["skip", "skipIf", "runIf", "todo"]);
 
-export function readSkips(file: SourceFile): SkipFact[] {
-  const skippers = skippingVariables(file);
-  const found: SkipFact[] = [];
+export function readSkips(file: SourceFile): SkippableTest[] {
+  const skipVariables = findSkipVariables(file);
+  const found: SkippableTest[] = [];
   walk(file, (node) => {
     if (!is.isCallExpression(node)) return undefined;
-    const isSkipped = isDeclaration(node, skippers) ? isSkippable(node, skippers) : isSkip(node);
-    if (isSkipped) found.push({ line: lineOf(file, node), names: namesAround(node, skippers) });
+    const isSkipped = isDeclaration(node, skipVariables)
+      ? isSkippable(node, skipVariables)
+      : isSkipCall(node);
+    if (isSkipped)
+      found.push({
+        line: getNodeLine(file, node),
+        names: joinEnclosingTitles(node, skipVariables),
+      });
     return undefined;
   });
   return found;
@@ -29,25 +35,25 @@ export function readSkips(file: SourceFile): SkipFact[] {
  * Returns the identifiers in a call chain: test, skipIf and each for
  * `test.skipIf(x).each(y)("name", f)`.
  */
-function wordsOf(callee: Node): string[] {
-  if (is.isCallExpression(callee)) return wordsOf(callee.expression);
-  if (is.isTaggedTemplateExpression(callee)) return wordsOf(callee.tag);
+function listCallChain(callee: Node): string[] {
+  if (is.isCallExpression(callee)) return listCallChain(callee.expression);
+  if (is.isTaggedTemplateExpression(callee)) return listCallChain(callee.tag);
   if (is.isPropertyAccessExpression(callee)) {
-    return [...wordsOf(callee.expression), callee.name.text];
+    return [...listCallChain(callee.expression), callee.name.text];
   }
-  return dottedName(callee)?.split(".") ?? [];
+  return getDottedName(callee)?.split(".") ?? [];
 }
 
 /** Returns the names of variables that hold `describe.skipIf(x)` or a similar expression. */
-function skippingVariables(file: SourceFile): Set<string> {
+function findSkipVariables(file: SourceFile): Set<string> {
   const found = new Set<string>();
   walk(file, (node) => {
     if (!is.isVariableDeclaration(node) || node.initializer === undefined) return undefined;
     const parts = is.isConditionalExpression(node.initializer)
       ? [node.initializer.whenTrue, node.initializer.whenFalse]
       : [node.initializer];
-    const skips = parts.map(wordsOf).some(([root = "", ...rest]) => {
-      return DECLARERS.has(root) && rest.some((word) => SKIPPERS.has(word));
+    const skips = parts.map(listCallChain).some(([root = "", ...rest]) => {
+      return TEST_FUNCTIONS.has(root) && rest.some((name) => SKIP_MODIFIERS.has(name));
     });
     if (skips) found.add(node.name.getText(file));
     return undefined;
@@ -59,58 +65,58 @@ function skippingVariables(file: SourceFile): Set<string> {
  * Returns true for the call that declares a test or a `describe` block with its title, and false
  * for earlier calls in the chain.
  */
-function isDeclaration(node: Node, skippers: ReadonlySet<string>): boolean {
+function isDeclaration(node: Node, skipVariables: ReadonlySet<string>): boolean {
   if (!is.isCallExpression(node)) return false;
-  const [root = ""] = wordsOf(node.expression);
-  if (!DECLARERS.has(root) && !skippers.has(root)) return false;
+  const [root = ""] = listCallChain(node.expression);
+  if (!TEST_FUNCTIONS.has(root) && !skipVariables.has(root)) return false;
   const { parent } = node;
   const isCalled =
     (is.isCallExpression(parent) && parent.expression === node) ||
     is.isPropertyAccessExpression(parent) ||
     (is.isTaggedTemplateExpression(parent) && parent.tag === node);
-  return !isCalled && !isHeld(node);
+  return !isCalled && !isAssignedToVariable(node);
 }
 
 /**
  * Returns true for a call that initialises a variable: `const whenNightly = describe.skipIf(x)`
  * does not declare a test.
  */
-function isHeld({ parent }: Node): boolean {
-  if (is.isConditionalExpression(parent)) return isHeld(parent);
+function isAssignedToVariable({ parent }: Node): boolean {
+  if (is.isConditionalExpression(parent)) return isAssignedToVariable(parent);
   return is.isVariableDeclaration(parent);
 }
 
-function isSkippable(node: Node, skippers: ReadonlySet<string>): boolean {
+function isSkippable(node: Node, skipVariables: ReadonlySet<string>): boolean {
   if (!is.isCallExpression(node)) return false;
-  const [root = "", ...rest] = wordsOf(node.expression);
-  if (skippers.has(root) || rest.some((word) => SKIPPERS.has(word))) return true;
+  const [root = "", ...rest] = listCallChain(node.expression);
+  if (skipVariables.has(root) || rest.some((name) => SKIP_MODIFIERS.has(name))) return true;
   return node.arguments.some((argument) => {
     if (!is.isObjectLiteralExpression(argument)) return false;
     return argument.properties.some((property) => {
-      return "name" in property && SKIPPERS.has(property.name?.getText() ?? "");
+      return "name" in property && SKIP_MODIFIERS.has(property.name?.getText() ?? "");
     });
   });
 }
 
 /** Returns true for `context.skip()`, or for `skip()` from a destructured context. */
-function isSkip(node: Node): boolean {
+function isSkipCall(node: Node): boolean {
   if (!is.isCallExpression(node)) return false;
-  const words = wordsOf(node.expression);
-  return words.at(-1) === "skip" && !DECLARERS.has(words[0]!);
+  const chain = listCallChain(node.expression);
+  return chain.at(-1) === "skip" && !TEST_FUNCTIONS.has(chain[0]!);
 }
 
 /** Joins the literal text of all enclosing titles. Interpolated values are omitted. */
-function namesAround(node: Node, skippers: ReadonlySet<string>): string {
+function joinEnclosingTitles(node: Node, skipVariables: ReadonlySet<string>): string {
   const names: string[] = [];
-  for (let at: Node | undefined = node; at !== undefined; at = at.parent) {
-    if (!is.isCallExpression(at) || !isDeclaration(at, skippers)) continue;
-    const title = at.arguments[0];
-    if (title !== undefined) names.unshift(textOf(title));
+  for (let ancestor: Node | undefined = node; ancestor !== undefined; ancestor = ancestor.parent) {
+    if (!is.isCallExpression(ancestor) || !isDeclaration(ancestor, skipVariables)) continue;
+    const title = ancestor.arguments[0];
+    if (title !== undefined) names.unshift(getTitleText(title));
   }
   return names.join(" > ");
 }
 
-function textOf(title: Node): string {
+function getTitleText(title: Node): string {
   if (is.isStringLiteral(title) || is.isNoSubstitutionTemplateLiteral(title)) return title.text;
   if (!is.isTemplateExpression(title)) return "";
   return title.head.text + title.templateSpans.map(({ literal }) => literal.text).join("…");

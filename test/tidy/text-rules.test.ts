@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { places, word } from "./planted.ts";
+import { joinForbiddenText, listProblemLocations } from "./rule-test-helpers.ts";
 import { checkCursorMovements, checkLineLength, checkText } from "./text-rules.ts";
 
-const check = (text: string) => places(checkText("a.md", text));
+const check = (text: string) => listProblemLocations(checkText("a.md", text));
 
 describe("checkText", () => {
   test("clean text passes", () => {
@@ -12,9 +12,9 @@ describe("checkText", () => {
   });
 
   const bad: Record<string, string> = {
-    "a fix-me marker": word("// FIX", "ME: later"),
-    "a to-do marker": word("// TO", "DO(me) later"),
-    "a triple-X marker": word("XX", "X"),
+    "a fix-me marker": joinForbiddenText("// FIX", "ME: later"),
+    "a to-do marker": joinForbiddenText("// TO", "DO(me) later"),
+    "a triple-X marker": joinForbiddenText("XX", "X"),
     "a tab": "a\tb",
     "trailing whitespace": "a ",
     "a carriage return": "a\r",
@@ -22,20 +22,20 @@ describe("checkText", () => {
     "a zero-width space": "a\u200bb",
     "a byte order mark": "\ufeffa",
     "a bidirectional override": "a\u202eb",
-    "a machine-specific path": word("see /wo", "rk/here"),
-    "a home folder": word('"/ho', 'me/me/data"'),
-    "the home folder of root": word("(/ro", "ot/x)"),
-    "a package registry": word("https://regis", "try.npmjs.org/x"),
-    "a private registry": word("http://npm.", "corp.example/x"),
-    "a URL in the lock file": word('"resol', 'ved": "https://example.org/a.tgz"'),
+    "a machine-specific path": joinForbiddenText("see /wo", "rk/here"),
+    "a home folder": joinForbiddenText('"/ho', 'me/me/data"'),
+    "the home folder of root": joinForbiddenText("(/ro", "ot/x)"),
+    "a package registry": joinForbiddenText("https://regis", "try.npmjs.org/x"),
+    "a private registry": joinForbiddenText("http://npm.", "corp.example/x"),
+    "a URL in the lock file": joinForbiddenText('"resol', 'ved": "https://example.org/a.tgz"'),
   };
   test.each(Object.entries(bad))("reports %s with its line number", (_, line) => {
     expect(check(`fine\n${line}\nfine\n`)).toContain("a.md:2");
   });
 
   test("Go files may be indented with tabs, but may not have trailing tabs", () => {
-    expect(places(checkText("a/main.go", "\treturn\n"))).toEqual([]);
-    expect(places(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);
+    expect(listProblemLocations(checkText("a/main.go", "\treturn\n"))).toEqual([]);
+    expect(listProblemLocations(checkText("a/main.go", "return\t\n"))).toEqual(["a/main.go:1"]);
   });
 
   test("reports a missing newline at the end of the file", () => {
@@ -44,7 +44,7 @@ describe("checkText", () => {
 });
 
 describe("checkLineLength", () => {
-  const check = (text: string) => places(checkLineLength("a.ts", text));
+  const check = (text: string) => listProblemLocations(checkLineLength("a.ts", text));
 
   test("allows 100 columns, and reports 101", () => {
     expect(check(`${"x".repeat(100)}\n`)).toEqual([]);

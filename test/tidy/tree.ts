@@ -16,24 +16,28 @@ export function walk(node: Node, visit: (node: Node) => boolean | undefined): vo
 }
 
 /** Returns the 1-based line number of a position in the text. */
-export function lineAt(text: string, position: number): number {
+export function getLineAtOffset(text: string, position: number): number {
   let line = 1;
-  for (let at = text.indexOf("\n"); at >= 0 && at < position; at = text.indexOf("\n", at + 1)) {
+  for (
+    let offset = text.indexOf("\n");
+    offset >= 0 && offset < position;
+    offset = text.indexOf("\n", offset + 1)
+  ) {
     line++;
   }
   return line;
 }
 
 /** Returns the 1-based line on which the node begins, excluding leading comments. */
-export function lineOf(file: SourceFile, node: Node): number {
-  return lineAt(file.text, node.getStart(file));
+export function getNodeLine(file: SourceFile, node: Node): number {
+  return getLineAtOffset(file.text, node.getStart(file));
 }
 
 /**
  * Returns `a.b.c` for a chain of property accesses, including `a["b"]`, and undefined for any other
  * node.
  */
-export function dottedName(node: Node): string | undefined {
+export function getDottedName(node: Node): string | undefined {
   if (is.isIdentifier(node)) return node.text;
   if (is.isMetaProperty(node)) return `import.${node.name.text}`;
   if (is.isPropertyAccessExpression(node)) return join(node.expression, node.name.text);
@@ -44,7 +48,7 @@ export function dottedName(node: Node): string | undefined {
 }
 
 function join(left: Node, right: string): string | undefined {
-  const prefix = dottedName(left);
+  const prefix = getDottedName(left);
   if (prefix === undefined) return undefined;
   return prefix === "globalThis" ? right : `${prefix}.${right}`;
 }

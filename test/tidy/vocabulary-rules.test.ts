@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { planted } from "./planted.ts";
 import { listProblems } from "./problem.ts";
+import { parseTestFiles } from "./rule-test-helpers.ts";
 import { checkVocabulary, type KeptName } from "./vocabulary-rules.ts";
 
 function check(files: Record<string, string>, kept: readonly KeptName[] = []): string[] {
-  return listProblems(checkVocabulary(planted(files), kept));
+  return listProblems(checkVocabulary(parseTestFiles(files), kept));
 }
 
 test("reports a retired word with its line and its replacement", () => {

@@ -2,7 +2,7 @@
 // the code. Words that also have an ordinary use in this code, such as "turn" and "whole", are left
 // to code review.
 
-import type { DeclarationFact, FileFacts } from "./facts.ts";
+import type { DeclarationInfo, SourceFileInfo } from "./file-info.ts";
 import type { Problem } from "./problem.ts";
 
 /** Patterns for whole words in lower case, each with the terms to use instead. */
@@ -58,7 +58,10 @@ export const KEPT_NAMES: readonly KeptName[] = [
 ];
 
 /** Also reports a kept name that no longer occurs, so that the list can only shrink. */
-export function checkVocabulary(facts: readonly FileFacts[], kept: readonly KeptName[]): Problem[] {
+export function checkVocabulary(
+  facts: readonly SourceFileInfo[],
+  kept: readonly KeptName[],
+): Problem[] {
   const unused = new Set(kept);
   const problems: Problem[] = [];
   for (const { path, declarations } of facts) {
@@ -79,7 +82,7 @@ export function checkVocabulary(facts: readonly FileFacts[], kept: readonly Kept
   return problems;
 }
 
-function allows(kept: KeptName, path: string, { name, isField }: DeclarationFact): boolean {
+function allows(kept: KeptName, path: string, { name, isField }: DeclarationInfo): boolean {
   return kept.name === name && (kept.path === undefined ? isField : kept.path === path);
 }
 

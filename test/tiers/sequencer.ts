@@ -9,10 +9,10 @@ import { readSlowFiles } from "./tiers.ts";
 export class SlowFirstSequencer extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const slow = readSlowFiles();
-    const rank = ({ moduleId }: TestSpecification): number => {
+    const getRank = ({ moduleId }: TestSpecification): number => {
       const index = slow.indexOf(path.relative(this.ctx.config.root, moduleId));
       return index === -1 ? slow.length : index;
     };
-    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b));
+    return (await super.sort(files)).toSorted((a, b) => getRank(a) - getRank(b));
   }
 }

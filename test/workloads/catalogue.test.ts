@@ -1,17 +1,19 @@
 import { describe, expect, test } from "vitest";
 import { PATTERNS } from "../../workloads/catalogue.ts";
 import type { Workload } from "../../workloads/workload.ts";
-import { take, text } from "./operation.ts";
-import { named } from "./patterns/patterns.ts";
+import { decodeLatin1, takeClientOperations } from "./operation.ts";
+import { createTestWorkload } from "./patterns/patterns.ts";
 
 /** The workloads that are generated from a seed. A trace is read from a file instead. */
 const NAMES = ["workloada", ...PATTERNS.map(({ name }) => name).filter((name) => name !== "trace")];
 
 /** Returns the keys of the load phase when it is split among the given number of clients. */
-function loadedKeys(workload: Workload, clients: number): string[] {
+function listLoadedKeys(workload: Workload, clients: number): string[] {
   return Array.from({ length: clients }, (_, client) => {
     const count = workload.loadCount(client, clients);
-    return take(workload.loadClient(client, clients), count).map(({ key }) => text(key));
+    return takeClientOperations(workload.loadClient(client, clients), count).map(({ key }) =>
+      decodeLatin1(key),
+    );
   }).flat();
 }
 
@@ -19,25 +21,28 @@ describe.each(NAMES)("%s", (name) => {
   // Copying large values is slow, and small values exercise the same code.
   const small = name === "large-values" ? { properties: { valuesize: "uniform:1,20" } } : {};
 
-  const workload = named(name, small);
-  const stream = (from: Workload, client: number) => take(from.runClient(client, 8), 200);
+  const workload = createTestWorkload(name, small);
+  const takeOperations = (from: Workload, client: number) =>
+    takeClientOperations(from.runClient(client, 8), 200);
 
   test("repeats its operations for the same seed and client, and only then", () => {
-    const operations = stream(workload, 2);
-    expect(stream(named(name, small), 2)).toEqual(operations);
-    expect(stream(workload, 3)).not.toEqual(operations);
-    expect(stream(named(name, { ...small, seed: 2 }), 2)).not.toEqual(operations);
+    const operations = takeOperations(workload, 2);
+    expect(takeOperations(createTestWorkload(name, small), 2)).toEqual(operations);
+    expect(takeOperations(workload, 3)).not.toEqual(operations);
+    expect(takeOperations(createTestWorkload(name, { ...small, seed: 2 }), 2)).not.toEqual(
+      operations,
+    );
   });
 
   test("loads each record exactly once, for any number of clients", () => {
-    const keys = loadedKeys(workload, 1);
+    const keys = listLoadedKeys(workload, 1);
     expect(keys).toHaveLength(workload.recordCount);
     expect(new Set(keys).size).toBe(workload.recordCount);
-    expect(loadedKeys(workload, 3).sort()).toEqual(keys.sort());
+    expect(listLoadedKeys(workload, 3).sort()).toEqual(keys.sort());
   });
 
   test("issues exactly its declared operation kinds, within its maximum record size", () => {
-    const operations = take(workload.runClient(0, 8), 2000);
+    const operations = takeClientOperations(workload.runClient(0, 8), 2000);
     const kinds = new Set(operations.map(({ kind }) => kind));
     expect([...kinds].sort()).toEqual([...workload.kinds].sort());
     const largest = Math.max(...operations.map(({ value }) => value.length));
@@ -47,21 +52,23 @@ describe.each(NAMES)("%s", (name) => {
 
 describe("validation", () => {
   test("rejects an unknown workload or property, and suggests the closest name", () => {
-    expect(() => named("write-raed")).toThrow(
+    expect(() => createTestWorkload("write-raed")).toThrow(
       'unknown workload "write-raed"; did you mean "write-read"?',
     );
-    expect(() => named("write-read", { properties: { writeback: "1" } })).toThrow(
+    expect(() => createTestWorkload("write-read", { properties: { writeback: "1" } })).toThrow(
       'unknown property "writeback"; did you mean "writesback"?',
     );
-    expect(() => named("workloada", { properties: { readproportoin: "1" } })).toThrow(
+    expect(() => createTestWorkload("workloada", { properties: { readproportoin: "1" } })).toThrow(
       "readproportion",
     );
   });
 
   test("rejects out-of-range numbers", () => {
-    expect(() => named("write-read", { properties: { writeproportion: "2" } })).toThrow(
-      "at most 1",
+    expect(() =>
+      createTestWorkload("write-read", { properties: { writeproportion: "2" } }),
+    ).toThrow("at most 1");
+    expect(() => createTestWorkload("write-read", { records: 0 })).toThrow(
+      "records must be an integer",
     );
-    expect(() => named("write-read", { records: 0 })).toThrow("records must be an integer");
   });
 });

@@ -10,9 +10,11 @@ const TABLE = {
 };
 const ROWS = ["2: W 0.5", "3: A 1,5"];
 
-function rowsOf(text: string, more: Partial<Parameters<typeof readCsv>[1]> = {}): string[] {
+function readRows(text: string, options: Partial<Parameters<typeof readCsv>[1]> = {}): string[] {
   const rows: string[] = [];
-  readCsv(text, { ...TABLE, ...more }, (cells, line) => rows.push(`${line}: ${cells.join(" ")}`));
+  readCsv(text, { ...TABLE, ...options }, (cells, line) =>
+    rows.push(`${line}: ${cells.join(" ")}`),
+  );
   return rows;
 }
 
@@ -28,53 +30,51 @@ test.for<[string, string]>([
   ["CR line endings", "leg;latencyMs\rW;0.5\rA;1,5\r"],
   ["trailing empty cells", 'leg,latencyMs,,\nW,0.5,,\nA,"1,5",,\n,,,\n'],
 ])("reads a table with %s", ([, text]) => {
-  expect(rowsOf(text)).toEqual(ROWS);
+  expect(readRows(text)).toEqual(ROWS);
 });
 
 describe("a table", () => {
   test("may have a preamble above its header, and empty lines", () => {
     const text = "sep=;\nLatencies of May;\n;\nleg;latencyMs\n\nW;0.5\n";
-    expect(rowsOf(text)).toEqual(["6: W 0.5"]);
+    expect(readRows(text)).toEqual(["6: W 0.5"]);
   });
 
   test.each(["\n", "\r", "\r\n"])(
     "counts %j line breaks inside quotes in its line numbers",
     (end) => {
       const lines = ["leg,note,latencyMs", 'W,"', "two", 'lines",0.5', "", 'A,,"1,5"'];
-      expect(rowsOf(lines.join(end))).toEqual(["4: W 0.5", "6: A 1,5"]);
+      expect(readRows(lines.join(end))).toEqual(["4: W 0.5", "6: A 1,5"]);
     },
   );
 
   test("treats # lines as comments only if comments are allowed", () => {
     const text = 'leg,latencyMs\n"# in ms, one way",\nW,1\n';
-    expect(rowsOf(text, { allowsComments: true })).toEqual(["3: W 1"]);
-    expect(rowsOf(text)).toEqual(["2: # in ms, one way ", "3: W 1"]);
+    expect(readRows(text, { allowsComments: true })).toEqual(["3: W 1"]);
+    expect(readRows(text)).toEqual(["2: # in ms, one way ", "3: W 1"]);
   });
 
   test("may omit the header if its first row is recognisable as data", () => {
     const isFirstRow = ([leg]: readonly string[]) => leg === "W";
-    expect(rowsOf("# ms\nW;1;\nA;2", { isFirstRow })).toEqual(["2: W 1", "3: A 2"]);
-    expect(rowsOf("latencyMs,leg\n1,W", { isFirstRow })).toEqual(["2: W 1"]);
+    expect(readRows("# ms\nW;1;\nA;2", { isFirstRow })).toEqual(["2: W 1", "3: A 2"]);
+    expect(readRows("latencyMs,leg\n1,W", { isFirstRow })).toEqual(["2: W 1"]);
   });
 
   test("may use aliases for columns, but the canonical names take precedence", () => {
-    const otherNames = { latencyMs: ["time_ms", "ms"] };
-    expect(rowsOf("ms,time_ms,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
-    expect(rowsOf("ms,latencyMs,leg\n5,1,W", { aliases: otherNames })).toEqual(["2: W 1"]);
-    expect(() => rowsOf("ms,ms,leg\n5,1,W", { aliases: otherNames })).toThrow(
-      "two columns are named ms",
-    );
+    const aliases = { latencyMs: ["time_ms", "ms"] };
+    expect(readRows("ms,time_ms,leg\n5,1,W", { aliases })).toEqual(["2: W 1"]);
+    expect(readRows("ms,latencyMs,leg\n5,1,W", { aliases })).toEqual(["2: W 1"]);
+    expect(() => readRows("ms,ms,leg\n5,1,W", { aliases })).toThrow("two columns are named ms");
   });
 
   test("may have an optional column", () => {
     const optional = ["n"];
-    expect(rowsOf("n,leg,latencyMs\n7,W,1", { optional })).toEqual(["2: W 1 7"]);
-    expect(rowsOf("leg,latencyMs\nW,1", { optional })).toEqual(["2: W 1 "]);
+    expect(readRows("n,leg,latencyMs\n7,W,1", { optional })).toEqual(["2: W 1 7"]);
+    expect(readRows("leg,latencyMs\nW,1", { optional })).toEqual(["2: W 1 "]);
   });
 
   test("may be empty", () => {
-    expect(rowsOf("")).toEqual([]);
-    expect(rowsOf("leg,latencyMs")).toEqual([]);
+    expect(readRows("")).toEqual([]);
+    expect(readRows("leg,latencyMs")).toEqual([]);
   });
 
   test.for<[string, string]>([
@@ -87,12 +87,12 @@ describe("a table", () => {
     ['"leg,latencyMs\nW,1', "line 1: unterminated quoted value"],
     ['leg,latencyMs\nW,"1" ms', "line 2: unexpected text after a closing quote"],
   ])("%j is rejected with its line number", ([text, message]) => {
-    expect(() => rowsOf(text)).toThrow(message);
+    expect(() => readRows(text)).toThrow(message);
   });
 });
 
 test("fuzzed input is either parsed or rejected with a valid line number", () => {
-  class Refusal extends Error {
+  class ExpectedError extends Error {
     readonly code = "REFUSED";
   }
   const samples = [
@@ -101,21 +101,21 @@ test("fuzzed input is either parsed or rejected with a valid line number", () =>
   ];
   fuzz({
     samples: samples.map((text) => Buffer.from(text)),
-    refusals: ["REFUSED"],
-    takes(input) {
+    rejectionCodes: ["REFUSED"],
+    accepts(input) {
       // The CSV parser counts a CRLF inside quotes as two lines, so this bound does too.
       const lines = Buffer.from(input)
         .toString("latin1")
         .split(/[\r\n]/).length;
-      const errorOf = (line: number, message: string) => {
+      const makeError = (line: number, message: string) => {
         if (line < 1 || line > lines + 1) throw new Error(`line ${line} of ${lines}: ${message}`);
-        return new Refusal(message);
+        return new ExpectedError(message);
       };
-      let before = 0;
-      readCsv(input, { ...TABLE, allowsComments: true, createError: errorOf }, (cells, line) => {
-        if (line <= before || line > lines) throw new Error(`line ${line} of ${lines}`);
+      let previousLine = 0;
+      readCsv(input, { ...TABLE, allowsComments: true, createError: makeError }, (cells, line) => {
+        if (line <= previousLine || line > lines) throw new Error(`line ${line} of ${lines}`);
         if (cells.length !== 2) throw new Error(`${cells.length} cells`);
-        before = line;
+        previousLine = line;
       });
       return true;
     },

@@ -23,14 +23,15 @@ test("the unknown-name message is a single line for any name", () => {
 
 test("a name is suggested only if it is similar enough to the input", () => {
   const properties = ["status", "table", "target", "label", "db", "exporter", "exportfile"];
-  const more = [...properties, "operationcount", "recordcount", "workload"];
-  const told = (name: string) => describeUnknownName("property", name, more).split("; ")[1];
-  expect(told("recordcuont")).toBe('did you mean "recordcount"?');
-  expect(told("record")).toBe('did you mean "recordcount"?');
-  expect(told("tbale")).toBe('did you mean "table"?');
-  expect(told("hosts")).toBe("no similar name exists");
-  expect(told("a")).toBe("no similar name exists");
-  expect(suggestNames("hosts", more, "ringbench --help")).toBe(
+  const candidates = [...properties, "operationcount", "recordcount", "workload"];
+  const getAdvice = (name: string) =>
+    describeUnknownName("property", name, candidates).split("; ")[1];
+  expect(getAdvice("recordcuont")).toBe('did you mean "recordcount"?');
+  expect(getAdvice("record")).toBe('did you mean "recordcount"?');
+  expect(getAdvice("tbale")).toBe('did you mean "table"?');
+  expect(getAdvice("hosts")).toBe("no similar name exists");
+  expect(getAdvice("a")).toBe("no similar name exists");
+  expect(suggestNames("hosts", candidates, "ringbench --help")).toBe(
     "run `ringbench --help` to list the valid names",
   );
   expect(describeUnknownName("operation", "incr", ["get", "set"])).toBe(

@@ -1,7 +1,7 @@
 import { type Operation, OperationKind, type WorkloadClient } from "../../workloads/workload.ts";
 
 /** Returns a blank operation for a client to fill in. */
-export function operation(): Operation {
+export function createBlankOperation(): Operation {
   return {
     kind: OperationKind.read,
     keyNumber: 0,
@@ -13,14 +13,14 @@ export function operation(): Operation {
 }
 
 /** Returns copies of the next `count` operations of a client. */
-export function take(client: WorkloadClient, count: number): Operation[] {
-  const filled = operation();
+export function takeClientOperations(client: WorkloadClient, count: number): Operation[] {
+  const filled = createBlankOperation();
   return Array.from({ length: count }, () => {
     client.next(filled);
     return { ...filled, key: Uint8Array.from(filled.key), value: Uint8Array.from(filled.value) };
   });
 }
 
-export function text(bytes: Uint8Array): string {
+export function decodeLatin1(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("latin1");
 }

@@ -8,7 +8,7 @@ import {
 } from "../../workloads/properties.ts";
 import { fuzz } from "../support/fuzz.ts";
 
-function parsed(text: string): Record<string, string> {
+function parse(text: string): Record<string, string> {
   return Object.fromEntries(mergeProperties([text]));
 }
 
@@ -34,7 +34,7 @@ describe("Java's properties grammar", () => {
     ["constructor=1\n__proto__=2", { constructor: "1", ["__proto__"]: "2" }],
     ["", {}],
   ])("%j", (text, expected) => {
-    expect(parsed(text)).toEqual(expected);
+    expect(parse(text)).toEqual(expected);
   });
 
   test.each(["a=\\u12", "a=\\u12g4", "a=\\u"])("rejects the malformed escape in %j", (text) => {
@@ -77,7 +77,7 @@ test("fuzzed input is either parsed or rejected with a syntax error", () => {
   const text = "# a comment\na=1\n  b : two \\\n  lines\r\nc\\ d\t\\u0041\\t\\\\\n";
   fuzz({
     samples: [Buffer.from(text)],
-    refusals: ["WORKLOAD_PROPERTY_SYNTAX"],
-    takes: (input) => mergeProperties([Buffer.from(input).toString()]) instanceof Map,
+    rejectionCodes: ["WORKLOAD_PROPERTY_SYNTAX"],
+    accepts: (input) => mergeProperties([Buffer.from(input).toString()]) instanceof Map,
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Random } from "../../workloads/random.ts";
-import { chiSquareP } from "./generators/chi-square.ts";
+import { computeChiSquarePValue } from "./generators/chi-square.ts";
 
 const ALPHA = 1e-4;
 
@@ -69,7 +69,9 @@ describe("Random", () => {
       for (let bit = 0; bit < 53; bit++)
         ones[bit] = ones[bit]! + (Math.floor(u * 2 ** (bit + 1)) % 2);
     }
-    expect(chiSquareP(cells, new Array<number>(256).fill(1 / 256))).toBeGreaterThan(ALPHA);
+    expect(computeChiSquarePValue(cells, new Array<number>(256).fill(1 / 256))).toBeGreaterThan(
+      ALPHA,
+    );
     // The standard deviation of 100,000 fair coins is 158.
     for (const count of ones) expect(Math.abs(count - draws / 2)).toBeLessThan(800);
   });
@@ -85,7 +87,8 @@ describe("Random", () => {
         const third = Math.floor((draw / bound) * 3);
         thirds[third] = thirds[third]! + 1;
       }
-      if (bound >= 1000) expect(chiSquareP(thirds, [1 / 3, 1 / 3, 1 / 3])).toBeGreaterThan(ALPHA);
+      if (bound >= 1000)
+        expect(computeChiSquarePValue(thirds, [1 / 3, 1 / 3, 1 / 3])).toBeGreaterThan(ALPHA);
     },
   );
 

@@ -24,7 +24,7 @@ export const CHOICE_ERROR_RATE = 0.01;
 interface ChoiceOptions {
   /** The workload that the choice is for. */
   readonly workload: string;
-  readonly wishes?: readonly Requirement[];
+  readonly requirements?: readonly Requirement[];
   readonly harness?: EngineRecord | undefined;
   /** The fraction of the allowed error rate that this analysis may spend. */
   readonly errorFraction?: number;
@@ -39,14 +39,16 @@ interface ChoiceOptions {
  * @param all the engine records, with at least two trials for each engine that has not failed
  */
 export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions): Choice {
-  const { workload, wishes = [], errorFraction = 1, roundSeconds } = options;
+  const { workload, requirements = [], errorFraction = 1, roundSeconds } = options;
   const records = all.filter(isPersistent);
   const harness = options.harness ?? all.find((record) => !isPersistent(record));
   const rows = records.map((record) => {
     const row = buildChoiceRow(record, workload);
-    if (row.failure !== undefined || wishes.length === 0) return row;
+    if (row.failure !== undefined || requirements.length === 0) return row;
     const trialRows = getWorkloadRows(record.starts, workload);
-    const evaluated = wishes.map((requirement) => requirement.evaluate(trialRows, roundSeconds));
+    const evaluated = requirements.map((requirement) =>
+      requirement.evaluate(trialRows, roundSeconds),
+    );
     const misses = evaluated
       .filter(({ verdict }) => verdict === "broken")
       .map(({ wish: requirement }) => requirement);
@@ -59,7 +61,7 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
   );
   const sorted = rows.toSorted((a, b) => (b.opsPerSec ?? 0) - (a.opsPerSec ?? 0));
   return {
-    answer: buildAnswer(sorted, ordering, wishes),
+    answer: buildAnswer(sorted, ordering, requirements),
     rows: sorted,
     ...ordering,
     ...(harness === undefined ? {} : { harness: buildChoiceRow(harness, workload) }),

@@ -148,7 +148,7 @@ async function measureAnswer(
   question: PreparedQuestion,
   options: SideBySideOptions,
 ): Promise<(AnsweredQuestion & { readonly trialRows: readonly ChoiceRow[] }) | undefined> {
-  const { bounds, dataBytes, seconds, wishes } = question;
+  const { bounds, dataBytes, seconds, requirements } = question;
   const workload = question.workload.name;
   const { session } = options;
   const run = new SideBySide(options);
@@ -157,7 +157,7 @@ async function measureAnswer(
     const measured = await measureUntilDecided(run, {
       seconds,
       isDecided: (all, errorShare) =>
-        isConclusive(buildChoice(all, { workload, wishes, errorFraction: errorShare })),
+        isConclusive(buildChoice(all, { workload, requirements, errorFraction: errorShare })),
     });
     const remaining = listRemaining(records);
     const hasTooFewTrials =
@@ -174,7 +174,7 @@ async function measureAnswer(
     const { errorFraction } = measured;
     const choice = buildChoice(records, {
       workload,
-      wishes,
+      requirements,
       harness,
       errorFraction,
       roundSeconds: startSeconds,

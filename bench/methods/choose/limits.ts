@@ -24,7 +24,7 @@ export interface SizedQuestion {
   readonly dataBytes: number;
   /** The answer applies to the first limit. The rest, in descending order, form the curve. */
   readonly bounds: readonly MemoryBound[];
-  readonly wishes: readonly Requirement[];
+  readonly requirements: readonly Requirement[];
   readonly dataParent: string;
   /** Present if the question was scaled down; the other fields then describe the smaller store. */
   readonly scale?: Scale;
@@ -114,12 +114,12 @@ function findScalingObstacle({
   bounds,
   workload,
   servers,
-  wishes,
+  requirements,
 }: SizedQuestion): string | undefined {
   if (bounds.length === 0) return "preserves the ratio of data to memory, so it requires --memory";
   if (workload.trace !== undefined) return "cannot shorten a trace; remove --scale-to or --trace";
   if (servers.length > 0) return "cannot reduce the memory of an external database; remove --store";
-  const sizeDependent = wishes.find(({ growsWithData }) => growsWithData);
+  const sizeDependent = requirements.find(({ growsWithData }) => growsWithData);
   return (
     sizeDependent &&
     `cannot check "${sizeDependent.text}" on a smaller store; remove that limit from --need`

@@ -127,7 +127,7 @@ function readQuestion(spec: ChooseSpec, dataParent: string): QuestionSettings {
     workload: { ...baseWorkload, ...workload },
     dataBytes,
     bounds,
-    wishes: requirements,
+    requirements,
     notes,
     compressionRatio: baseWorkload.compressionRatio ?? DEFAULT_COMPRESSION_RATIO,
     run: {
@@ -279,7 +279,7 @@ export function describeConfig({
   run,
   dataBytes,
   bounds,
-  wishes: requirements,
+  requirements,
 }: QuestionSettings) {
   const [bound] = bounds;
   // The load model is omitted because the rows already record it.

@@ -121,13 +121,13 @@ export async function answerByTuning(
   options: Omit<SideBySideOptions, "dir">,
   stores: KeptStores | undefined,
 ): Promise<AnsweredQuestion | undefined> {
-  const { engines, profiles = [], workload, wishes, seconds, dataParent } = question;
+  const { engines, profiles = [], workload, requirements, seconds, dataParent } = question;
   const { session } = options;
   const tuning = await tune({
     base: engines[0]!,
     profiles,
     workload: workload.name,
-    wishes,
+    requirements,
     seconds,
     signal: session.signal,
     async withStores(stage, candidates, use) {

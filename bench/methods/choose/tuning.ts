@@ -52,7 +52,7 @@ export interface TuningTask extends Pick<MeasureOptions, "seconds"> {
   readonly base: ComparedEngine;
   readonly profiles: readonly EngineProfile[];
   readonly workload: string;
-  readonly wishes: readonly Requirement[];
+  readonly requirements: readonly Requirement[];
   /** Calls `use` with stores for these engines, then removes them. A proof gets fresh stores. */
   withStores<T>(
     stage: Stage,
@@ -288,13 +288,13 @@ function isDecided({ gain, wishes = [] }: Candidate): boolean {
 
 /** @param roundSeconds how much of `--seconds` one more round of this stage takes */
 function evaluateStage(
-  { workload, wishes }: TuningTask,
+  { workload, requirements }: TuningTask,
   entries: readonly Entry[],
   records: readonly EngineRecord[],
   errorFraction: number,
   roundSeconds = 0,
 ): StageResult {
-  const choice = buildChoice(records, { workload, wishes, errorFraction, roundSeconds });
+  const choice = buildChoice(records, { workload, requirements, errorFraction, roundSeconds });
   const samples = collectRateSamples(records, workload);
   const rows = records.map(({ engine }) => choice.rows.find((row) => row.engine === engine.name)!);
   const defaults = rows[0]!;

@@ -118,7 +118,7 @@ function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void 
     );
   }
   if (computedBy === workload) return;
-  const known = Object.keys(computation.figures).join(", ");
+  const known = Object.keys(computation.metrics).join(", ");
   throw new ClaimError(
     `${workload} is a computation and does not produce ${name}; its metrics are ${known}`,
   );

@@ -23,16 +23,16 @@ const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
  * Returns, for each claim, all checks that have the claim's verdict. A result stores only one of
  * them, chosen by the order of its plan.
  */
-export function judgeByMethod1(
+export function evaluateByMethod1(
   given: readonly GivenClaim[],
   cells: readonly Cell[],
 ): ClaimCase[][] {
   const cases = given.map(({ claim }) => listCases(parseClaim(claim, cells), cells));
-  const judge = new Judge(cells, ERROR_RATE / countChecks(cases));
-  return cases.map((own) => {
-    const all = own.flatMap(({ checks }): ClaimCase[] => {
+  const checker = new Method1Checker(cells, ERROR_RATE / countChecks(cases));
+  return cases.map((claimCases) => {
+    const all = claimCases.flatMap(({ checks }): ClaimCase[] => {
       if (checks.length === 0) return [{ verdict: "undecided" }];
-      return checks.map((check) => judge.evaluate(check));
+      return checks.map((check) => checker.evaluate(check));
     });
     const worst = VERDICTS.find((verdict) => all.some((each) => each.verdict === verdict));
     return all.filter(({ verdict }) => verdict === worst);
@@ -41,7 +41,7 @@ export function judgeByMethod1(
 
 type Estimate = { readonly measured: number; readonly interval: Interval } | undefined;
 
-class Judge {
+class Method1Checker {
   readonly #cells: readonly Cell[];
   readonly #errorRate: number;
   readonly #noises = new Map<string, Noise>();
@@ -66,23 +66,26 @@ class Judge {
     if (!isUsable(cell, metric) || (other && !isUsable(other.cell, other.metric))) return undefined;
     if (other === undefined) return this.#estimateValue(cell, metric, this.#errorRate);
     const [left, right] = [readLogs(cell, metric), readLogs(other.cell, other.metric)];
-    if (!isShare(metric) && left !== undefined && right !== undefined) {
-      if (hasOneSeed(cell) && hasOneSeed(other.cell)) return exactly(left, right);
+    if (!isFraction(metric) && left !== undefined && right !== undefined) {
+      if (hasOneSeed(cell) && hasOneSeed(other.cell)) return createExactEstimate(left, right);
       const noise = this.#poolNoise(metric, [cell, other.cell]);
-      return fromLogs(noise.difference(left, right, this.#errorRate));
+      return fromLogs(noise.estimateDifference(left, right, this.#errorRate));
     }
-    const one = this.#estimateValue(cell, metric, this.#errorRate / 2);
-    const two = this.#estimateValue(other.cell, other.metric, this.#errorRate / 2);
-    if (one === undefined || two === undefined) return undefined;
+    const numerator = this.#estimateValue(cell, metric, this.#errorRate / 2);
+    const denominator = this.#estimateValue(other.cell, other.metric, this.#errorRate / 2);
+    if (numerator === undefined || denominator === undefined) return undefined;
     return {
-      measured: one.measured / two.measured,
-      interval: [one.interval[0] / two.interval[1], one.interval[1] / two.interval[0]],
+      measured: numerator.measured / denominator.measured,
+      interval: [
+        numerator.interval[0] / denominator.interval[1],
+        numerator.interval[1] / denominator.interval[0],
+      ],
     };
   }
 
   #estimateValue(cell: Cell, metric: Metric, errorRate: number): Estimate {
     const { rows } = cell;
-    if (isShare(metric)) {
+    if (isFraction(metric)) {
       const runs = rows.map((row) => metric.count!(row)!);
       const count = runs.reduce((sum, each) => sum + each.count, 0);
       const total = runs.reduce((sum, each) => sum + each.total, 0);
@@ -96,8 +99,8 @@ class Judge {
       const [low, high] = [Math.min(...values), Math.max(...values)];
       return { measured: high, interval: [low, high] };
     }
-    if (hasOneSeed(cell)) return exactly(logs);
-    return fromLogs(this.#poolNoise(metric, [cell]).level(logs, errorRate));
+    if (hasOneSeed(cell)) return createExactEstimate(logs);
+    return fromLogs(this.#poolNoise(metric, [cell]).estimateMean(logs, errorRate));
   }
 
   #poolNoise(metric: Metric, compared: readonly Cell[]): Noise {
@@ -116,7 +119,7 @@ function read(row: Row, metric: Metric): number | undefined {
   return metric.name === "lostWrites" ? row.staleness?.gone : metric.read(row);
 }
 
-function isShare({ name }: Metric): boolean {
+function isFraction({ name }: Metric): boolean {
   return name === "staleReads";
 }
 
@@ -124,7 +127,7 @@ function hasOneSeed({ rows }: Cell): boolean {
   return rows.length === 1 && rows[0]!.target === "sim";
 }
 
-function exactly(left: Runs, right?: Runs): Estimate {
+function createExactEstimate(left: Runs, right?: Runs): Estimate {
   const [log] = left.values();
   const [other = 0] = right?.values() ?? [];
   const measured = Math.exp(log! - other);

@@ -15,43 +15,43 @@ export type Runs = ReadonlyMap<number, number>;
 /** The bounds of an interval. They are equal if the value is deterministic. */
 export type Interval = readonly [low: number, high: number];
 
-interface Spread {
+interface SumOfSquares {
   readonly squares: number;
   readonly degreesOfFreedom: number;
 }
 
 export class Noise {
-  readonly #paired: Spread;
-  readonly #alone: Spread;
+  readonly #paired: SumOfSquares;
+  readonly #unpaired: SumOfSquares;
 
   /** @param all the runs of all settings */
   constructor(all: readonly Runs[]) {
-    this.#alone = sumOf(all.map((runs) => residualsOf([runs])));
+    this.#unpaired = sumSquares(all.map((runs) => computeResiduals([runs])));
     // The effect of a repeat can be estimated only from settings that have the same repeats.
     const blocks = Map.groupBy(all, (runs) => [...runs.keys()].sort((a, b) => a - b).join());
     const shared = [...blocks.values()].filter((group) => group.length > 1);
-    const sum = sumOf(shared.map(residualsOf));
+    const sum = sumSquares(shared.map(computeResiduals));
     // Without such settings the effect of a repeat is unknown, so assume that there is none, which
     // gives wider intervals.
-    this.#paired = sum.degreesOfFreedom > 0 ? sum : this.#alone;
+    this.#paired = sum.degreesOfFreedom > 0 ? sum : this.#unpaired;
   }
 
   /**
    * Returns the interval of the difference between two settings, or undefined if they have fewer
    * than two repeats in common.
    */
-  difference(left: Runs, right: Runs, error: number): Interval | undefined {
+  estimateDifference(left: Runs, right: Runs, error: number): Interval | undefined {
     const common = [...left.keys()].filter((run) => right.has(run));
     if (common.length < 2) return undefined;
     const differences = common.map((run) => left.get(run)! - right.get(run)!);
     // Both sides vary, so a difference has twice the variance of a run.
-    return around(differences, { pooled: this.#paired, runs: 2, error });
+    return computeInterval(differences, { pooled: this.#paired, runs: 2, error });
   }
 
   /** Returns the interval of one setting's mean, or undefined for a single run. */
-  level(runs: Runs, error: number): Interval | undefined {
+  estimateMean(runs: Runs, error: number): Interval | undefined {
     if (runs.size < 2) return undefined;
-    return around([...runs.values()], { pooled: this.#alone, runs: 1, error });
+    return computeInterval([...runs.values()], { pooled: this.#unpaired, runs: 1, error });
   }
 }
 
@@ -61,14 +61,17 @@ export class Noise {
  */
 const POOLED_RUNS = 2;
 
-interface Known {
-  readonly pooled: Spread;
+interface IntervalOptions {
+  readonly pooled: SumOfSquares;
   /** The number of runs that contribute to each value: 2 for a difference, otherwise 1. */
   readonly runs: number;
   readonly error: number;
 }
 
-function around(values: readonly number[], { pooled, runs, error }: Known): Interval | undefined {
+function computeInterval(
+  values: readonly number[],
+  { pooled, runs, error }: IntervalOptions,
+): Interval | undefined {
   if (pooled.degreesOfFreedom === 0) return undefined;
   const middle = mean(values);
   const ownDegrees = values.length - 1;
@@ -76,33 +79,33 @@ function around(values: readonly number[], { pooled, runs, error }: Known): Inte
   const others = (POOLED_RUNS * runs * pooled.squares) / pooled.degreesOfFreedom;
   const variance = (own + others) / (ownDegrees + POOLED_RUNS);
   const degreesOfFreedom = Math.min(pooled.degreesOfFreedom, ownDegrees + POOLED_RUNS);
-  const reach = quantileOfT(error, degreesOfFreedom) * Math.sqrt(variance / values.length);
-  return [middle - reach, middle + reach];
+  const halfWidth = quantileOfT(error, degreesOfFreedom) * Math.sqrt(variance / values.length);
+  return [middle - halfWidth, middle + halfWidth];
 }
 
 /**
  * Returns the sum of squares that neither the setting nor the repeat explains. For a single
  * setting, this is the sum of squares around its mean.
  */
-function residualsOf(group: readonly Runs[]): Spread {
+function computeResiduals(group: readonly Runs[]): SumOfSquares {
   const repeats = [...group[0]!.keys()];
   const isPaired = group.length > 1;
-  const ofSettings = group.map((runs) => mean([...runs.values()]));
-  const whole = mean(ofSettings);
-  const ofRepeats = new Map(
-    repeats.map((run) => [run, isPaired ? mean(group.map((runs) => runs.get(run)!)) : whole]),
+  const settingMeans = group.map((runs) => mean([...runs.values()]));
+  const grandMean = mean(settingMeans);
+  const repeatMeans = new Map(
+    repeats.map((run) => [run, isPaired ? mean(group.map((runs) => runs.get(run)!)) : grandMean]),
   );
   let squares = 0;
   for (const [i, runs] of group.entries()) {
     for (const [run, value] of runs) {
-      squares += (value - ofSettings[i]! - ofRepeats.get(run)! + whole) ** 2;
+      squares += (value - settingMeans[i]! - repeatMeans.get(run)! + grandMean) ** 2;
     }
   }
   const settings = isPaired ? group.length - 1 : 1;
   return { squares, degreesOfFreedom: settings * Math.max(0, repeats.length - 1) };
 }
 
-function sumOf(all: readonly Spread[]): Spread {
+function sumSquares(all: readonly SumOfSquares[]): SumOfSquares {
   return {
     squares: all.reduce((sum, { squares }) => sum + squares, 0),
     degreesOfFreedom: all.reduce((sum, each) => sum + each.degreesOfFreedom, 0),

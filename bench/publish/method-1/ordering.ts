@@ -21,33 +21,36 @@ export function orderByMethod1(
   const pairs: OrderedPair[] = [];
   const equal: [string, string][] = [];
   if (names.length < 2) return { pairs, equal };
-  const reach = findReach(logs);
+  const halfWidth = computeHalfWidth(logs);
   for (const [i, first] of names.entries()) {
     for (const [j, second] of names.entries()) {
       if (j <= i) continue;
       const difference = mean(logs[i]!) - mean(logs[j]!);
       const size = Math.abs(difference);
-      if (size > reach && size >= MARGIN) {
+      if (size > halfWidth && size >= MARGIN) {
         const [faster, slower] = difference > 0 ? [first, second] : [second, first];
-        const ciPercent: [number, number] = [toPercent(size - reach), toPercent(size + reach)];
+        const ciPercent: [number, number] = [
+          toPercent(size - halfWidth),
+          toPercent(size + halfWidth),
+        ];
         pairs.push({ faster, slower, ratio: Math.exp(size), ciPercent });
-      } else if (size + reach < MARGIN) equal.push([first, second]);
+      } else if (size + halfWidth < MARGIN) equal.push([first, second]);
     }
   }
   return { pairs, equal };
 }
 
 /** Returns half the width of the interval of a difference of logarithms. */
-function findReach(logs: readonly (readonly number[])[]): number {
-  const ofEngines = logs.map(mean);
-  const ofStarts = logs[0]!.map((_, start) => mean(logs.map((each) => each[start]!)));
-  const overall = mean(ofEngines);
+function computeHalfWidth(logs: readonly (readonly number[])[]): number {
+  const engineMeans = logs.map(mean);
+  const trialMeans = logs[0]!.map((_, trial) => mean(logs.map((each) => each[trial]!)));
+  const overall = mean(engineMeans);
   const squares = logs
-    .flatMap((each, i) => each.map((log, j) => log - ofEngines[i]! - ofStarts[j]! + overall))
+    .flatMap((each, i) => each.map((log, j) => log - engineMeans[i]! - trialMeans[j]! + overall))
     .reduce((sum, residual) => sum + residual ** 2, 0);
-  const degreesOfFreedom = (logs.length - 1) * (ofStarts.length - 1);
+  const degreesOfFreedom = (logs.length - 1) * (trialMeans.length - 1);
   const t = quantileOfT(ERROR_RATE / ((logs.length * (logs.length - 1)) / 2), degreesOfFreedom);
-  return t * Math.sqrt((2 * squares) / degreesOfFreedom / ofStarts.length);
+  return t * Math.sqrt((2 * squares) / degreesOfFreedom / trialMeans.length);
 }
 
 function mean(values: readonly number[]): number {

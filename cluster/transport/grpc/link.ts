@@ -43,7 +43,7 @@ export interface LinkEvents {
   readonly onDatagram: (from: NodeId, datagram: Uint8Array, waitedMs: number) => void;
   readonly onFields: (fields: FrameFields, link: Link) => void;
   /** Called when the link had run out of credit and can send again. */
-  readonly onRoom: (link: Link) => void;
+  readonly onCredit: (link: Link) => void;
 }
 
 interface LinkEnds {
@@ -93,7 +93,7 @@ export class Link implements LinkEnds {
   }
 
   /** Sends addresses or a welcome message in a frame of their own, which needs no credit. */
-  tell(fields: Partial<FrameFields>): void {
+  sendFields(fields: Partial<FrameFields>): void {
     this.#write(encodeFields(fields));
   }
 
@@ -101,7 +101,7 @@ export class Link implements LinkEnds {
   receive(frame: Uint8Array): void {
     try {
       const { other } = this;
-      const { clock, onDatagram, onFields, onRoom } = this.#events;
+      const { clock, onDatagram, onFields, onCredit } = this.#events;
       const nowMs = clock.nowMs();
       let waitedMs = -1;
       const read = decodeFrame(frame, (datagram, sentMs) => {
@@ -112,7 +112,7 @@ export class Link implements LinkEnds {
       const hadCredit = this.#credit > 0;
       this.#credit = Math.min(WINDOW_BYTES, this.#credit + read.credit);
       if (read.hasFields) onFields(decodeFields(frame), this);
-      if (!hadCredit && this.#credit > 0) onRoom(this);
+      if (!hadCredit && this.#credit > 0) onCredit(this);
       const grant = this.#takeGrant(WINDOW_BYTES / 2);
       if (grant > 0) this.#write(encodeFrame([], 0, grant));
     } catch (error) {

@@ -73,7 +73,7 @@ export class GrpcNetwork implements NodeNetwork {
         if (!this.#isClosed) this.#handler(from, datagram, waitedMs);
       },
       onFields: (fields, link) => this.#applyFields(fields, link),
-      onRoom: (link) => this.#peers.get(link.other.node)?.flush(),
+      onCredit: (link) => this.#peers.get(link.other.node)?.flush(),
       onOpen: (link) => this.#onLinkOpen(link),
       onLost: (link) => this.#onLinkLost(link),
     });
@@ -211,7 +211,7 @@ export class GrpcNetwork implements NodeNetwork {
     const isOursLower = self.node < other.node;
     const keepsCurrent = isRace && current.isDialledHere === isOursLower;
     const isClient = other.address === "";
-    link.tell({
+    link.sendFields({
       addresses: this.addresses,
       ...(isClient && welcome !== undefined ? { welcome: welcome(link.isReadOnly) } : {}),
     });
@@ -241,7 +241,7 @@ export class GrpcNetwork implements NodeNetwork {
     if (from?.other.address === "") return;
     const updates = this.#addressBook.applyFields(addresses ?? []);
     if (updates.length === 0) return;
-    for (const link of this.#links) if (link !== from) link.tell({ addresses: updates });
+    for (const link of this.#links) if (link !== from) link.sendFields({ addresses: updates });
   }
 }
 

@@ -20,8 +20,8 @@ import { Exit } from "../../../bench/system/usage.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { allDown, up } from "../../support/cluster.ts";
-import { freePort } from "../../support/free-port.ts";
+import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
 const HERE = "127.0.0.1:0";
@@ -37,12 +37,12 @@ const start = async (more: Partial<Parameters<typeof Agent.start>[0]> = {}): Pro
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-agents-"));
-  node = (await up(path.join(dir, "cluster"), "--nodes", "1")).nodes[0]!.address;
+  node = (await clusterUp(path.join(dir, "cluster"), "--nodes", "1")).nodes[0]!.address;
 });
 
 afterAll(async () => {
   for (const agent of agents) agent.close();
-  await allDown();
+  await stopAllClusters();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
@@ -135,7 +135,7 @@ test("a run and its faults begin only when all agents are ready", async () => {
       end.abort();
     },
   };
-  const nowhere = { ...destination, addresses: [`127.0.0.1:${await freePort()}`] };
+  const nowhere = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
   await expect(both.run(watched as never, shared, nowhere)).rejects.toThrow();
   expect(seen).toEqual([]);
   await both.run(watched as never, shared, destination);

@@ -20,7 +20,7 @@ import { Histogram } from "../../../reports/hdr/histogram.ts";
 import { resultSchema } from "../../../reports/model/result.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { engineForOneThread } from "../../support/changed-engine.ts";
+import { writeSingleThreadedEngine } from "../../support/changed-engine.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir: string;
@@ -217,7 +217,7 @@ test("an experiment can vary the number of generators", async () => {
 test("more threads than clients, and a single-threaded engine, are rejected", async () => {
   const few = await cli("engines", "--engines", "lsm", "--cores", "3", "--concurrency", "2");
   expect(few).toMatchObject({ exit: 64, err: expect.stringContaining("--clients 3") });
-  const mine = engineForOneThread(dir);
+  const mine = writeSingleThreadedEngine(dir);
   const load = ["--cores", "2", "--concurrency", "2", "--dir", dir];
   const single = await cli("engines", "--engines", `lsm,${mine}`, ...load);
   expect(single).toMatchObject({

@@ -11,7 +11,7 @@ import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import { choiceSchema } from "../../../reports/model/choice.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { measureCompression } from "../../../workloads/compression.ts";
-import { repeatFirstStarts } from "../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../support/repeated-trials.ts";
 import { newDir } from "./new-dir.ts";
 import { cli, fakeCli } from "./run-cli.ts";
 
@@ -61,7 +61,7 @@ test("ycsb translates the flag into its property", async () => {
 });
 
 test("choose states its default ratio, and uses the ratio that is given", async () => {
-  repeatFirstStarts();
+  repeatFirstTrials();
   const dir = newDir();
   const args = ["--reads", "100%", "--data", "2MB", "--seconds", "1", "--engines", "lsm"];
   const assumed = await cli("choose", ...args, "--out", dir, "--dir", newDir());

@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../../reports/model/result.ts";
-import { commandSurface } from "../../promises/surface.ts";
+import { readCommandSurface } from "../../promises/surface.ts";
 import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 let dir: string;
@@ -34,7 +34,7 @@ describe("help", () => {
   });
 
   test("fits on a screen, and --all before or after --help shows every flag", async () => {
-    const commands = Object.keys(await commandSurface()).map((name) => name.split(" "));
+    const commands = Object.keys(await readCommandSurface()).map((name) => name.split(" "));
     expect(commands.length).toBeGreaterThan(30);
     for (const command of commands) {
       const short = (await cli(...command, "--help")).out;

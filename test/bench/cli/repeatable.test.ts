@@ -6,8 +6,8 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Result } from "../../../reports/model/result.ts";
-import { changedEngine } from "../../support/changed-engine.ts";
-import { freePort } from "../../support/free-port.ts";
+import { writeEngineVariant } from "../../support/changed-engine.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
 import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repeatable-"));
@@ -72,7 +72,7 @@ test("a rerun of ycsb run reloads the records, and ignores the result's output p
 
 test("a rerun needs permission for code and commands, and ignores stored addresses", async () => {
   const first = path.join(dir, "mine-first");
-  const mine = changedEngine(dir, "mine", "{}");
+  const mine = writeEngineVariant(dir, "mine", "{}");
   const ran = await fakeCli(
     ...ENGINES,
     mine,
@@ -94,7 +94,7 @@ test("a rerun needs permission for code and commands, and ignores stored address
 
   const plain = { engines: "memory" };
   // Nothing listens on this port, so no server is contacted even if the check fails.
-  const place = `127.0.0.1:${await freePort()}`;
+  const place = `127.0.0.1:${await findUnusedPort()}`;
   for (const [flags, reason] of [
     [{ engines: ["memory", "./hidden.mjs"] }, "would execute ./hidden.mjs; use --allow-code"],
     [{ engines: "memory,./hidden.mjs" }, "would execute ./hidden.mjs; use --allow-code"],
@@ -150,7 +150,7 @@ test("an old result without an experiment cannot be rerun", async () => {
 });
 
 test("a rerun of an experiment does not connect to the address in its result", async () => {
-  const place = `127.0.0.1:${await freePort()}`;
+  const place = `127.0.0.1:${await findUnusedPort()}`;
   const experiment = { workload: "workloada", store: `redis://${place}` };
   const file = path.join(dir, "store.json");
   const result = { ...resultIn(path.join(dir, "quorum")), experiment };

@@ -3,12 +3,12 @@
 
 import { expect, test } from "vitest";
 import { DOCUMENTS } from "../../../reports/model/documents.ts";
-import { commandSurface } from "../../promises/surface.ts";
+import { readCommandSurface } from "../../promises/surface.ts";
 import { checkOutput } from "./check-output.ts";
 import { cli } from "./run-cli.ts";
 
 test("DOCUMENTS lists exactly the commands that have --json", async () => {
-  const commands = Object.entries(await commandSurface());
+  const commands = Object.entries(await readCommandSurface());
   const withJson = commands.filter(([, flags]) => flags.includes("--json")).map(([name]) => name);
   const listed = Object.keys(DOCUMENTS).filter((name) => !name.includes(" --"));
   expect(listed.toSorted()).toEqual(withJson.toSorted());

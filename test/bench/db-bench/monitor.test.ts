@@ -6,7 +6,7 @@ import { ProgramMonitor } from "../../../bench/db-bench/monitor.ts";
 import { readProcessTree } from "../../../bench/measure/process-costs.ts";
 import { computeCostMetrics } from "../../../reports/analysis/costs.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { systemFiles } from "../doctor/machine.ts";
+import { createFakeSystemFiles } from "../doctor/machine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const ROW = { notes: [] } as unknown as Row;
@@ -103,7 +103,7 @@ test.each([
 test("a script's usage includes its running children and its reaped children", () => {
   const status = (kilobytes: number) => `RssAnon: ${kilobytes} kB\nRssFile: 1 kB\nRssShmem: 0 kB\n`;
   const stat = (ticks: string) => `1 (a) b) S 0 0 0 0 0 0 0 0 0 0 ${ticks} 20 0`;
-  const files = systemFiles({
+  const files = createFakeSystemFiles({
     "/proc/1/stat": stat("1 2 3 4"),
     "/proc/1/status": status(10),
     "/proc/1/task/1/children": "7 8 ",

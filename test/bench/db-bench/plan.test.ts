@@ -18,17 +18,20 @@ const SETTINGS = {
   seed: 7,
 } as const;
 
-function plan(change: Partial<Parameters<typeof planDbBench>[0]> = {}, cacheBytes = 1 << 25) {
+function planProcesses(
+  change: Partial<Parameters<typeof planDbBench>[0]> = {},
+  cacheBytes = 1 << 25,
+) {
   const processes = planDbBench({ ...SETTINGS, ...change }, "/data", cacheBytes);
   return processes.map(({ flags, benchmarks }) => ({
     flags: new Map(flags.map((flag) => flag.slice(2).split("=") as [string, string])),
     names: benchmarks.map(({ nativeName }) => nativeName),
-    ours: benchmarks.map(({ benchmark }) => benchmark?.name),
+    ownNames: benchmarks.map(({ benchmark }) => benchmark?.name),
   }));
 }
 
 test("benchmarks with the same flags share a process, and fillsync runs in its own", () => {
-  const [synced, rest, ...more] = plan();
+  const [synced, rest, ...more] = planProcesses();
   expect(more).toEqual([]);
   expect(synced!.names).toEqual(["fillsync"]);
   expect(rest!.names).toEqual(SETTINGS.benchmarks.slice(1));
@@ -59,46 +62,51 @@ test("benchmarks with the same flags share a process, and fillsync runs in its o
 });
 
 test("only mixgraph gets the mixgraph flags", () => {
-  const [{ flags }] = plan({ benchmarks: ["mixgraph"] }) as [ReturnType<typeof plan>[number]];
+  const [{ flags }] = planProcesses({ benchmarks: ["mixgraph"] }) as [
+    ReturnType<typeof planProcesses>[number],
+  ];
   expect(Object.fromEntries(flags)).toMatchObject({
     keyrange_num: "30",
     mix_get_ratio: "0.83",
     mix_put_ratio: "0.14",
     mix_seek_ratio: "0.03",
   });
-  expect(plan()[0]!.flags.has("keyrange_num")).toBe(false);
+  expect(planProcesses()[0]!.flags.has("keyrange_num")).toBe(false);
 });
 
 test("each process has its own seed, so reads do not repeat the keys of the fill", () => {
-  const parts = plan({ benchmarks: ["fillrandom", "readseq", "readrandom"], clients: 2 });
-  expect(parts.map(({ flags }) => flags.get("seed"))).toEqual(["7", "1000010", "2000013"]);
+  const processes = planProcesses({
+    benchmarks: ["fillrandom", "readseq", "readrandom"],
+    clients: 2,
+  });
+  expect(processes.map(({ flags }) => flags.get("seed"))).toEqual(["7", "1000010", "2000013"]);
 });
 
 test("compact does not restart db_bench, which would empty its cache", () => {
-  const parts = plan({ benchmarks: ["fillseq", "compact", "readrandom"] });
-  expect(parts.map(({ names }) => names)).toEqual([["fillseq", "compact", "readrandom"]]);
+  const processes = planProcesses({ benchmarks: ["fillseq", "compact", "readrandom"] });
+  expect(processes.map(({ names }) => names)).toEqual([["fillseq", "compact", "readrandom"]]);
 });
 
 test("waits for compactions after writes, unless readafterwrites comes next", () => {
   const benchmarks = ["fillseq", "fillrandom", "readafterwrites", "readrandom", "overwrite"];
-  const [part, ...more] = plan({ benchmarks });
+  const [single, ...more] = planProcesses({ benchmarks });
   expect(more).toEqual([]);
-  expect(part!.flags.get("benchmarks")).toBe(
+  expect(single!.flags.get("benchmarks")).toBe(
     "fillseq,waitforcompaction,stats,fillrandom,stats,readrandom,waitforcompaction,stats," +
       "readrandom,stats,overwrite,waitforcompaction,stats",
   );
-  const [loaded] = plan({ benchmarks: ["readrandom"] });
+  const [loaded] = planProcesses({ benchmarks: ["readrandom"] });
   expect(loaded!.flags.get("benchmarks")).toBe("filluniquerandom,waitforcompaction,stats");
 });
 
 test("adds an untimed fill before a read that follows no fill, or only a partial one", () => {
-  const [fill, reads] = plan({ benchmarks: ["readrandom", "readseq"] });
+  const [fill, reads] = planProcesses({ benchmarks: ["readrandom", "readseq"] });
   expect(fill!.names).toEqual(["filluniquerandom"]);
-  expect(fill!.ours).toEqual([undefined]);
+  expect(fill!.ownNames).toEqual([undefined]);
   expect(fill!.flags.get("use_existing_db")).toBe("0");
   expect(reads!.names).toEqual(["readrandom", "readseq"]);
   expect(reads!.flags.get("use_existing_db")).toBe("1");
-  const after = plan({ benchmarks: ["fillsync", "readrandom"] });
+  const after = planProcesses({ benchmarks: ["fillsync", "readrandom"] });
   expect(after.map(({ names }) => names[0])).toEqual([
     "fillsync",
     "filluniquerandom",
@@ -107,49 +115,53 @@ test("adds an untimed fill before a read that follows no fill, or only a partial
 });
 
 test("a fill does not join a process that reuses an existing database", () => {
-  const parts = plan({ benchmarks: ["readrandom", "fillrandom", "readrandom"] });
-  expect(parts.map(({ names }) => names.join())).toEqual([
+  const processes = planProcesses({ benchmarks: ["readrandom", "fillrandom", "readrandom"] });
+  expect(processes.map(({ names }) => names.join())).toEqual([
     "filluniquerandom",
     "readrandom",
     "fillrandom,readrandom",
   ]);
-  expect(parts.map(({ flags }) => flags.get("use_existing_db"))).toEqual(["0", "1", "0"]);
+  expect(processes.map(({ flags }) => flags.get("use_existing_db"))).toEqual(["0", "1", "0"]);
 });
 
 test("maps durability to flags, and disables the WAL only if nothing is synced", () => {
-  const flagsOf = (durability: "memory" | "group" | "sync") =>
-    plan({ durability, benchmarks: ["fillsync", "fillseq"] }).map(({ flags }) => flags);
+  const planFlags = (durability: "memory" | "group" | "sync") =>
+    planProcesses({ durability, benchmarks: ["fillsync", "fillseq"] }).map(({ flags }) => flags);
   for (const durability of ["group", "sync"] as const) {
-    for (const flags of flagsOf(durability)) expect(flags.get("sync")).toBe("1");
+    for (const flags of planFlags(durability)) expect(flags.get("sync")).toBe("1");
   }
-  const [synced, unsynced] = flagsOf("memory");
+  const [synced, unsynced] = planFlags("memory");
   expect(synced!.has("disable_wal")).toBe(false);
   expect(unsynced!.get("disable_wal")).toBe("1");
 });
 
 test("clients become threads that share the operations; scans use one thread", () => {
   const benchmarks = ["fillrandom", "readseq", "compact", "readrandom"];
-  const parts = plan({ benchmarks, clients: 16, workload: { ...WORKLOAD, operations: 1000 } });
-  expect(parts.map(({ names }) => names.join())).toEqual([
+  const processes = planProcesses({
+    benchmarks,
+    clients: 16,
+    workload: { ...WORKLOAD, operations: 1000 },
+  });
+  expect(processes.map(({ names }) => names.join())).toEqual([
     "fillrandom",
     "readseq,compact",
     "readrandom",
   ]);
-  expect(parts.map(({ flags }) => flags.get("threads"))).toEqual(["16", "1", "16"]);
-  expect(parts[0]!.flags.get("writes")).toBe("63");
-  expect(parts[1]!.flags.get("reads")).toBe("1000");
+  expect(processes.map(({ flags }) => flags.get("threads"))).toEqual(["16", "1", "16"]);
+  expect(processes[0]!.flags.get("writes")).toBe("63");
+  expect(processes[1]!.flags.get("reads")).toBe("1000");
 });
 
 test("handles few records, disabled latencies, a writer rate limit and seed 0", () => {
   const workload = { ...WORKLOAD, records: 10, operations: 10 };
-  const [synced] = plan({ benchmarks: ["fillsync"], workload });
+  const [synced] = planProcesses({ benchmarks: ["fillsync"], workload });
   expect(synced!.flags.get("num")).toBe("1000");
   expect(synced!.flags.get("writes")).toBe("1");
   const benchmarks = ["fillrandom", "readwhilewriting"];
   const change = { benchmarks, latency: false, writerOpsPerSec: 1000, seed: 0 };
-  const [first, beside] = plan(change);
-  expect(beside!.flags.get("benchmark_write_rate_limit")).toBe("116000");
-  expect(beside!.flags.get("histogram")).toBe("0");
+  const [first, whileWriting] = planProcesses(change);
+  expect(whileWriting!.flags.get("benchmark_write_rate_limit")).toBe("116000");
+  expect(whileWriting!.flags.get("histogram")).toBe("0");
   // With 0, db_bench would use the current time.
   expect(first!.flags.get("seed")).toBe("1");
 });

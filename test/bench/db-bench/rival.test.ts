@@ -12,7 +12,7 @@ import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
 import type { SuiteSettings } from "../../../bench/run/suite.ts";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { type Result, resultSchema } from "../../../reports/model/result.ts";
-import { builtRivals, hasProc } from "../../skips/skips.ts";
+import { hasProc, listBuiltRivals } from "../../skips/skips.ts";
 import { cli } from "../cli/run-cli.ts";
 import { writeFakeRival } from "./fake-rival.ts";
 
@@ -28,14 +28,14 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function argv(rivals: readonly string[], ...more: string[]): string[] {
-  const asked = rivals.flatMap((rival) => ["--rival", rival]);
+function buildArgs(rivals: readonly string[], ...more: string[]): string[] {
+  const rivalFlags = rivals.flatMap((rival) => ["--rival", rival]);
   const size = ["--records", "20000", "--dir", path.join(dir, "data")];
-  return ["engines", "--engines", "memory", ...size, ...asked, ...more];
+  return ["engines", "--engines", "memory", ...size, ...rivalFlags, ...more];
 }
 
 async function compare(rivals: readonly string[], ...more: string[]): Promise<Result> {
-  const { exit, out, err } = await cli(...argv(rivals, "--json", ...more));
+  const { exit, out, err } = await cli(...buildArgs(rivals, "--json", ...more));
   expect(exit, err).toBe(0);
   return resultSchema.parse(JSON.parse(out));
 }
@@ -97,7 +97,7 @@ test("a rival's row has its CPU time and peak memory on systems with /proc", asy
 
 test("omits a benchmark that a rival skips, and readafterwrites after compact", async () => {
   const flags = ["--json", "--benchmarks", "fillrandom,compact,readrandom"];
-  const { exit, out, err } = await cli(...argv([`"${program}" plain`], ...flags));
+  const { exit, out, err } = await cli(...buildArgs([`"${program}" plain`], ...flags));
   expect(exit, err).toBe(0);
   const own = resultSchema.parse(JSON.parse(out)).rows.filter(({ engine }) => engine === "mock");
   expect(own.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
@@ -110,7 +110,7 @@ test("the same program given twice yields two stores", async () => {
 
 test("a rival that finds different keys is marked in the table and in the result", async () => {
   const rivals = [`"${program}" plain`, `"${program}" finds-all`];
-  const { out } = await cli(...argv(rivals, ...READS));
+  const { out } = await cli(...buildArgs(rivals, ...READS));
   expect(out).toMatch(/^mock#2 +1 .*\(not comparable\)/m);
   expect(out).not.toMatch(/^(mock|memory) .*\(not comparable\)/m);
   expect(out).toContain(
@@ -129,7 +129,7 @@ describe("a broken rival is reported in one line, with advice", () => {
     ["echo hello", /printed "hello --version" for --version; a rival must print/],
     ["MOCK nameless", /printed "" for --version/],
   ])("before any benchmark runs: %s", async (command, expected) => {
-    const { exit, out, err } = await cli(...argv([command.replace("MOCK", `"${program}"`)]));
+    const { exit, out, err } = await cli(...buildArgs([command.replace("MOCK", `"${program}"`)]));
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err.trim().split("\n")).toHaveLength(1);
     expect(err).toMatch(expected);
@@ -142,7 +142,9 @@ describe("a broken rival is reported in one line, with advice", () => {
       /ENGINE_IO: mock exited without printing a result line for fillrandom; it must print one in/,
     ],
   ])("during a run, while the engines continue: %s", async (mode, expected) => {
-    const { exit, out, err } = await cli(...argv([`"${program}" ${mode}`], "--json", ...READS));
+    const { exit, out, err } = await cli(
+      ...buildArgs([`"${program}" ${mode}`], "--json", ...READS),
+    );
     expect(exit).toBe(70);
     expect(err.trim().split("\n").at(-1)).toMatch(expected);
     const { rows, skipped } = resultSchema.parse(JSON.parse(out));
@@ -152,7 +154,7 @@ describe("a broken rival is reported in one line, with advice", () => {
   });
 
   test("--rival requires --suite db_bench, and is skipped under open-loop load", async () => {
-    const wrong = await cli(...argv([`"${program}" plain`], "--suite", "ycsb"));
+    const wrong = await cli(...buildArgs([`"${program}" plain`], "--suite", "ycsb"));
     expect(wrong.exit).toBe(64);
     expect(wrong.err).toContain("--rival requires --suite db_bench");
     const open = await compare([`"${program}" plain`], ...READS, "--rate", "100000");
@@ -162,7 +164,7 @@ describe("a broken rival is reported in one line, with advice", () => {
   });
 });
 
-const built = builtRivals(process.env);
+const built = listBuiltRivals(process.env);
 
 describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH_RIVALS)", () => {
   const BENCHMARKS =
@@ -183,7 +185,7 @@ describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH
         expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
         if (!/^(?:read|seek)/.test(name)) continue;
         // Rivals print their throughput rounded to 0.1 MB/s, hence the tolerance.
-        const expected = name === "readmissing" ? 0 : 116 * found(rows, engine);
+        const expected = name === "readmissing" ? 0 : 116 * countFoundKeys(rows, engine);
         expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
           0.05 * expected + 1e5,
         );
@@ -203,14 +205,8 @@ describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH
   test("an unknown flag or benchmark is rejected with an error that names it", () => {
     for (const command of built) {
       const run = (...flags: string[]) => {
-        const words = [
-          "-c",
-          `exec ${command} "$@"`,
-          "sh",
-          `--db=${path.join(dir, "db")}`,
-          ...flags,
-        ];
-        return spawnSync("/bin/sh", words, { encoding: "utf8" });
+        const args = ["-c", `exec ${command} "$@"`, "sh", `--db=${path.join(dir, "db")}`, ...flags];
+        return spawnSync("/bin/sh", args, { encoding: "utf8" });
       };
       expect(run("--nmu=1").stderr, command).toContain("nmu");
       const wrong = run("--num=10", "--benchmarks=mixgraph");
@@ -222,7 +218,7 @@ describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH
   });
 });
 
-function found(rows: Result["rows"], engine: string): number {
+function countFoundKeys(rows: Result["rows"], engine: string): number {
   const { perOperation } = rows.find((row) => row.engine === engine)!;
   return perOperation.reduce((sum, { returns }) => sum + (returns.OK ?? 0), 0);
 }

@@ -23,16 +23,16 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function argv(...more: string[]): string[] {
+function buildArgs(...more: string[]): string[] {
   return ["engines", "--engines", "null", "--records", "1000", "--dir", dir, "--json", ...more];
 }
 
 async function compare(...more: string[]): Promise<{ result: Result; err: string; exit: number }> {
-  const { exit, out, err } = await cli(...argv(...more));
+  const { exit, out, err } = await cli(...buildArgs(...more));
   return { exit, err, result: resultSchema.parse(JSON.parse(out)) };
 }
 
-function namesOf(result: Result): string[] {
+function listRowNames(result: Result): string[] {
   return result.rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`);
 }
 
@@ -57,7 +57,7 @@ describe("a fake db_bench", () => {
     const more = ["--db-bench", "--benchmarks", "fillrandom,readrandom", "--repeat", "2"];
     const { result, exit } = await compare(...more);
     expect(exit).toBe(0);
-    expect(namesOf(result)).toEqual([
+    expect(listRowNames(result)).toEqual([
       ...["null fillrandom 1", "null fillrandom 2", "null readrandom 1", "null readrandom 2"],
       ...["db_bench fillrandom 1", "db_bench fillrandom 2"],
       ...["db_bench readrandom 1", "db_bench readrandom 2"],
@@ -113,14 +113,14 @@ describe("a fake db_bench", () => {
 
   test("--db-bench alone runs the full suite, as --suite does", async () => {
     const { result } = await compare("--db-bench");
-    const benchmarksOf = (engine: string) =>
+    const listBenchmarks = (engine: string) =>
       result.rows.filter((row) => row.engine === engine).map(({ benchmark }) => benchmark);
-    expect(benchmarksOf("db_bench")).toEqual(DB_BENCHMARK_NAMES);
+    expect(listBenchmarks("db_bench")).toEqual(DB_BENCHMARK_NAMES);
     // The null engine has nothing to compact.
-    const compacting = DB_BENCHMARK_NAMES.filter((name) => name !== "compact");
-    expect(benchmarksOf("null")).toEqual(compacting);
-    const { result: whole } = await compare("--suite", "db_bench");
-    expect(whole.rows.map(({ benchmark }) => benchmark)).toEqual(compacting);
+    const withoutCompact = DB_BENCHMARK_NAMES.filter((name) => name !== "compact");
+    expect(listBenchmarks("null")).toEqual(withoutCompact);
+    const { result: suiteResult } = await compare("--suite", "db_bench");
+    expect(suiteResult.rows.map(({ benchmark }) => benchmark)).toEqual(withoutCompact);
   });
 
   test("on failure, keeps earlier rows, shows the program's error and exits with 70", async () => {
@@ -128,7 +128,7 @@ describe("a fake db_bench", () => {
     const more = ["--db-bench", "--benchmarks", "fillseq,readrandom", "--seed", "0"];
     const { exit, result, err } = await compare(...more);
     expect(exit).toBe(70);
-    expect(namesOf(result)).toContain("db_bench fillseq 1");
+    expect(listRowNames(result)).toContain("db_bench fillseq 1");
     expect(result.partial).toBe(true);
     expect(err).toMatch(/ENGINE_NO_SPACE: db_bench exited with code 1: get error.*No space left/);
     expect(fs.readdirSync(dir)).toEqual([]);
@@ -138,7 +138,7 @@ describe("a fake db_bench", () => {
     const main = path.resolve("bench/cli/main.ts");
     const more = ["--db-bench", "--benchmarks", "fillseq,readrandom", "--seed", "0"];
     const env = { ...process.env, FAKE_DB_BENCH: "hang" };
-    const child = spawn(process.execPath, [main, ...argv(...more)], { env });
+    const child = spawn(process.execPath, [main, ...buildArgs(...more)], { env });
     let out = "";
     let err = "";
     // Send the signal only once, because a second Ctrl-C exits immediately.
@@ -165,17 +165,17 @@ describe("a fake db_bench", () => {
     expect(exit).toBe(130);
     const result = resultSchema.parse(JSON.parse(out));
     expect(result.partial).toBe(true);
-    expect(namesOf(result)).toContain("db_bench fillseq 1");
+    expect(listRowNames(result)).toContain("db_bench fillseq 1");
     const pid = Number(fs.readFileSync(path.join(fake.dir, "pid.txt"), "utf8"));
     expect(() => process.kill(pid, 0)).toThrow("ESRCH");
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
   test("rejects invalid flags, and is skipped under open-loop load", async () => {
-    const wrong = await cli(...argv("--db-bench", "--suite", "ycsb"));
+    const wrong = await cli(...buildArgs("--db-bench", "--suite", "ycsb"));
     expect(wrong).toMatchObject({ exit: 64 });
     expect(wrong.err).toContain("--db-bench requires --suite db_bench");
-    expect((await cli(...argv("--db-bench-cache", "big"))).exit).toBe(64);
+    expect((await cli(...buildArgs("--db-bench-cache", "big"))).exit).toBe(64);
     const open = ["--db-bench", "--benchmarks", "fillseq", "--rate", "100000"];
     const { result, exit } = await compare(...open);
     expect(exit).toBe(0);
@@ -191,7 +191,7 @@ test("a missing db_bench yields one line of notice, no row and exit code 0", asy
   try {
     const { result, exit, err } = await compare("--db-bench", "--benchmarks", "fillseq");
     expect(exit).toBe(0);
-    expect(namesOf(result)).toEqual(["null fillseq 1"]);
+    expect(listRowNames(result)).toEqual(["null fillseq 1"]);
     expect(result.skipped[0]!.engine).toBe("db_bench");
     const lines = err.split("\n").filter((line) => line.includes("skipping"));
     expect(lines).toHaveLength(1);
@@ -216,10 +216,10 @@ describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
       expect(rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
       for (const row of rows) {
         const { benchmark, latencyNs, operations, opsPerSec } = row;
-        const least = { fillsync: 4, compact: 1, readseq: 2000, readreverse: 2000 }[
+        const minOperations = { fillsync: 4, compact: 1, readseq: 2000, readreverse: 2000 }[
           benchmark as string
         ];
-        expect(operations, benchmark).toBeGreaterThanOrEqual(least ?? 4000);
+        expect(operations, benchmark).toBeGreaterThanOrEqual(minOperations ?? 4000);
         expect(opsPerSec, benchmark).toBeGreaterThan(0);
         expect(latencyNs!.p50, benchmark).toBeLessThanOrEqual(latencyNs!.p95);
         expect(latencyNs!.p95, benchmark).toBeLessThanOrEqual(latencyNs!.p99);
@@ -236,8 +236,8 @@ describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
     test("reads in a later process do not repeat the key sequence of the fill", async () => {
       const benchmarks = ["--benchmarks", "fillrandom,compact,readrandom"];
       const { result } = await compare("--db-bench", "--records", "20000", ...benchmarks);
-      const row = result.rows.find((each) => {
-        return each.engine === "db_bench" && each.benchmark === "readrandom";
+      const row = result.rows.find((candidate) => {
+        return candidate.engine === "db_bench" && candidate.benchmark === "readrandom";
       })!;
       expect(row.perOperation[0]!.returns.OK! / 20_000).toBeCloseTo(1 - Math.exp(-1), 1);
     });

@@ -11,7 +11,7 @@ import {
 } from "../../../bench/doctor/check.ts";
 import { runEnvironmentChecks } from "../../../bench/doctor/environment.ts";
 import { examineMachine } from "../../../bench/doctor/examine.ts";
-import { type Durations, machineOf, type Texts } from "./machine.ts";
+import { createFakeMachine, type Durations, type SystemFileTexts } from "./machine.ts";
 
 const ENVIRONMENT = {
   cpuModel: "a CPU",
@@ -29,50 +29,58 @@ const ENVIRONMENT = {
   loadAverage: 0.1,
 };
 
-interface Given {
+interface MachineOverrides {
   readonly durations?: Durations;
-  readonly texts?: Texts;
+  readonly texts?: SystemFileTexts;
   readonly environment?: Partial<typeof ENVIRONMENT>;
   readonly freeBytes?: number;
   readonly signal?: AbortSignal;
 }
 
-async function examined(given: Given = {}): Promise<DoctorCheck[]> {
-  const machine = machineOf(given.durations, given.texts);
-  const { signal = new AbortController().signal, freeBytes = 2 ** 40 } = given;
-  const environment = { ...ENVIRONMENT, ...given.environment };
+async function examineFakeMachine(overrides: MachineOverrides = {}): Promise<DoctorCheck[]> {
+  const machine = createFakeMachine(overrides.durations, overrides.texts);
+  const { signal = new AbortController().signal, freeBytes = 2 ** 40 } = overrides;
+  const environment = { ...ENVIRONMENT, ...overrides.environment };
   return machine.time.runUntil(
     examineMachine({ machine, environment, dir: "/data", freeBytes, signal, onStep: () => {} }),
   );
 }
 
-const poorOf = (checks: readonly DoctorCheck[]) =>
+const listPoorChecks = (checks: readonly DoctorCheck[]) =>
   checks.filter(({ state }) => state === "poor").map(({ name }) => name);
 
 test("a steady machine is fit, even if its settings cannot be read", async () => {
-  const checks = await examined();
-  expect(poorOf(checks)).toEqual([]);
+  const checks = await examineFakeMachine();
+  expect(listPoorChecks(checks)).toEqual([]);
   expect(evaluateFitness(checks)).toBe("fit");
   expect(new Set(checks.map(({ name }) => name)).size).toBe(checks.length);
 });
 
-const every = (n: number, one: number, others: number) => (i: number) =>
-  i % n === 0 ? one : others;
+const createPeriodicDurations = (n: number, outlier: number, usual: number) => (i: number) =>
+  i % n === 0 ? outlier : usual;
 
-test.each<[CheckName, string, Given]>([
+test.each<[CheckName, string, MachineOverrides]>([
   [
     "CPU noise",
     "work that occasionally takes longer",
-    { durations: { work: every(5, 1.2e7, 1e7) } },
+    { durations: { work: createPeriodicDurations(5, 1.2e7, 1e7) } },
   ],
   [
     "CPU noise",
     "work so slow that only a few samples fit",
-    { durations: { work: every(2, 8e9, 4e9) } },
+    { durations: { work: createPeriodicDurations(2, 8e9, 4e9) } },
   ],
-  ["timer", "timers of which 2 % are late", { durations: { lateness: every(50, 3e6, 1e5) } }],
+  [
+    "timer",
+    "timers of which 2 % are late",
+    { durations: { lateness: createPeriodicDurations(50, 3e6, 1e5) } },
+  ],
   ["disk sync", "a disk that ignores syncs", { durations: { sync: () => 2000 } }],
-  ["disk sync", "a disk that stalls", { durations: { sync: every(50, 2e7, 1e6) } }],
+  [
+    "disk sync",
+    "a disk that stalls",
+    { durations: { sync: createPeriodicDurations(50, 2e7, 1e6) } },
+  ],
   ["free space", "a full disk", { freeBytes: 2 ** 30 }],
   ["governor", "a power-saving governor", { environment: { governor: "powersave" } }],
   ["file system", "data in memory", { environment: { fileSystem: "tmpfs" } }],
@@ -84,51 +92,54 @@ test.each<[CheckName, string, Given]>([
   ],
   ["load average", "a busy machine", { environment: { loadAverage: 5 } }],
   ["clock", "a coarse clock", { environment: { clockStepNs: 1e6 } }],
-])("%s: %s fails only this check, and makes the machine unfit", async (name, _what, given) => {
-  const checks = await examined(given);
-  expect(poorOf(checks)).toEqual([name]);
-  expect(checks.find((check) => check.name === name)?.cure).not.toBe("");
-  expect(evaluateFitness(checks)).toBe("unfit");
-});
+])(
+  "%s: %s fails only this check, and makes the machine unfit",
+  async (name, _description, overrides) => {
+    const checks = await examineFakeMachine(overrides);
+    expect(listPoorChecks(checks)).toEqual([name]);
+    expect(checks.find((check) => check.name === name)?.cure).not.toBe("");
+    expect(evaluateFitness(checks)).toBe("unfit");
+  },
+);
 
 test("slight noise, a rare stall and a fast disk cache are allowed", async () => {
-  const checks = await examined({
+  const checks = await examineFakeMachine({
     durations: {
-      work: every(5, 1.05e7, 1e7),
-      lateness: every(200, 9e6, 1e5),
-      sync: every(1000, 5e6, 2e4),
+      work: createPeriodicDurations(5, 1.05e7, 1e7),
+      lateness: createPeriodicDurations(200, 9e6, 1e5),
+      sync: createPeriodicDurations(1000, 5e6, 2e4),
     },
   });
-  expect(poorOf(checks)).toEqual([]);
+  expect(listPoorChecks(checks)).toEqual([]);
   expect(checks.find(({ name }) => name === "disk sync")?.found).toContain("ignores syncs");
 });
 
 test("a single core and turbo are rated poor, but do not make the machine unfit", async () => {
   const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
-  const checks = await examined({ environment: { cores: 1 }, texts });
-  expect(poorOf(checks)).toEqual(["cores", "turbo"]);
+  const checks = await examineFakeMachine({ environment: { cores: 1 }, texts });
+  expect(listPoorChecks(checks)).toEqual(["cores", "turbo"]);
   expect(evaluateFitness(checks)).toBe("fit");
 });
 
 test("skipped measurements make the verdict inconclusive, unless a check has failed", async () => {
   const signal = AbortSignal.abort();
-  const checks = await examined({ signal });
+  const checks = await examineFakeMachine({ signal });
   expect(evaluateFitness(checks)).toBe("cannot tell");
-  expect(evaluateFitness(await examined({ signal, environment: { governor: "powersave" } }))).toBe(
-    "unfit",
-  );
+  expect(
+    evaluateFitness(await examineFakeMachine({ signal, environment: { governor: "powersave" } })),
+  ).toBe("unfit");
 });
 
 test("the environment checks behind a result's warnings rate three problems as poor", () => {
-  const facts = { ...ENVIRONMENT, governor: "powersave", cores: 1, fileSystem: "ramfs" };
-  const poor = runEnvironmentChecks(facts).filter(({ state }) => state === "poor");
+  const environment = { ...ENVIRONMENT, governor: "powersave", cores: 1, fileSystem: "ramfs" };
+  const poor = runEnvironmentChecks(environment).filter(({ state }) => state === "poor");
   expect(poor).toHaveLength(3);
 });
 
 describe("the text report", () => {
   test("lists the worst check first, with its advice below it", async () => {
     const texts = { "/sys/devices/system/cpu/cpufreq/boost": "1" };
-    const checks = sortWorstFirst(await examined({ freeBytes: 0, texts }));
+    const checks = sortWorstFirst(await examineFakeMachine({ freeBytes: 0, texts }));
     expect(checks.map(isDisqualifying).lastIndexOf(true)).toBe(0);
     const lines = formatDoctorReport(checks).split("\n");
     expect(lines[0]).toMatch(/^POOR {2}free space +0.B free$/);

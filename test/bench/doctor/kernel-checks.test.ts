@@ -8,19 +8,19 @@ import {
   runSettingChecks,
   takeSample,
 } from "../../../bench/doctor/kernel-checks.ts";
-import { systemFiles, type Texts } from "./machine.ts";
+import { createFakeSystemFiles, type SystemFileTexts } from "./machine.ts";
 
-const process = (id: number, name: string, userTicks: number, systemTicks: number) =>
+const formatProcStat = (id: number, name: string, userTicks: number, systemTicks: number) =>
   `${id} (${name}) R 1 ${id} 1 0 -1 4194304 102 0 0 0 ${userTicks} ${systemTicks} 9 9 20 0 1 0 7\n`;
 
-const BEFORE: Texts = {
+const BEFORE: SystemFileTexts = {
   "/proc/stat":
     "cpu  2000 100 300 9000 50 0 20 70 0 0\ncpu0 1000 50 150 4500 25 0 10 35 0 0\n" +
     "cpu1 1000 50 150 4500 25 0 10 35 0 0\nintr 32491237 0 0\nctxt 74554176\n",
-  "/proc/self/stat": process(40, "node", 500, 20),
-  "/proc/40/stat": process(40, "node", 500, 20),
-  "/proc/7/stat": process(7, "tmux: a (b) c", 300, 30),
-  "/proc/8/stat": process(8, "idle", 300, 30),
+  "/proc/self/stat": formatProcStat(40, "node", 500, 20),
+  "/proc/40/stat": formatProcStat(40, "node", 500, 20),
+  "/proc/7/stat": formatProcStat(7, "tmux: a (b) c", 300, 30),
+  "/proc/8/stat": formatProcStat(8, "idle", 300, 30),
   "/proc/self/cgroup": "0::/app.slice/job\n",
   "/sys/fs/cgroup/app.slice/cpu.max": "150000 100000\n",
   "/sys/fs/cgroup/app.slice/cpu.stat": "usage_usec 5\nnr_periods 90\nnr_throttled 4\n",
@@ -35,21 +35,21 @@ const BEFORE: Texts = {
  * The state 100 ticks per core later: this process used one core fully, and other processes were
  * nearly idle.
  */
-const QUIET: Texts = {
+const QUIET: SystemFileTexts = {
   ...BEFORE,
   "/proc/stat": "cpu  2095 100 307 9096 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
-  "/proc/self/stat": process(40, "node", 595, 25),
-  "/proc/40/stat": process(40, "node", 595, 25),
-  "/proc/7/stat": process(7, "tmux: a (b) c", 301, 31),
+  "/proc/self/stat": formatProcStat(40, "node", 595, 25),
+  "/proc/40/stat": formatProcStat(40, "node", 595, 25),
+  "/proc/7/stat": formatProcStat(7, "tmux: a (b) c", 301, 31),
 };
 
-function check(name: CheckName, after: Texts, before: Texts = BEFORE) {
-  const samples = [before, after].map((texts) => takeSample(systemFiles(texts)));
-  return runCounterChecks(samples[0]!, samples[1]!, 1e9).find((each) => each.name === name);
+function runCheck(name: CheckName, after: SystemFileTexts, before: SystemFileTexts = BEFORE) {
+  const samples = [before, after].map((texts) => takeSample(createFakeSystemFiles(texts)));
+  return runCounterChecks(samples[0]!, samples[1]!, 1e9).find((result) => result.name === name);
 }
 
 test("a quiet machine passes every counter check", () => {
-  const samples = [BEFORE, QUIET].map((texts) => takeSample(systemFiles(texts)));
+  const samples = [BEFORE, QUIET].map((texts) => takeSample(createFakeSystemFiles(texts)));
   const checks = runCounterChecks(samples[0]!, samples[1]!, 1e9);
   expect(checks.map(({ state }) => state)).toEqual(["good", "good", "good", "good", "good"]);
   expect(checks.map(({ cure }) => cure).join("")).toBe("");
@@ -59,11 +59,11 @@ test("lists busy processes grouped by name, and excludes this process", () => {
   const busy = {
     ...QUIET,
     "/proc/stat": "cpu  2170 100 327 9001 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
-    "/proc/7/stat": process(7, "tmux: a (b) c", 310, 40),
-    "/proc/9/stat": process(9, "cc1", 20, 10),
-    "/proc/10/stat": process(10, "cc1", 35, 5),
+    "/proc/7/stat": formatProcStat(7, "tmux: a (b) c", 310, 40),
+    "/proc/9/stat": formatProcStat(9, "cc1", 20, 10),
+    "/proc/10/stat": formatProcStat(10, "cc1", 35, 5),
   };
-  expect(check("other processes", busy)).toMatchObject({
+  expect(runCheck("other processes", busy)).toMatchObject({
     state: "poor",
     found: expect.stringMatching(
       /^other processes use 48\.\d % .*: cc1 7\d\.\d %, tmux: a \(b\) c 2\d\.\d %\)$/,
@@ -78,7 +78,7 @@ test("attributes load without a visible process to something outside the contain
     "/proc/stat": "cpu  2190 100 307 9001 51 0 20 70 0 0\ncpu0 0\ncpu1 0\n",
     "/proc/7/stat": BEFORE["/proc/7/stat"]!,
   };
-  expect(check("other processes", busy)).toMatchObject({
+  expect(runCheck("other processes", busy)).toMatchObject({
     state: "poor",
     found: expect.stringMatching(/not visible from here$/),
     cure: expect.stringContaining("outside the container"),
@@ -90,7 +90,7 @@ test("stolen time is a fraction of the CPU time that this machine requested", ()
     ...QUIET,
     "/proc/stat": "cpu  2075 100 305 9100 50 0 20 90 0 0\ncpu0 0\ncpu1 0",
   };
-  expect(check("stolen time", stolen)).toMatchObject({
+  expect(runCheck("stolen time", stolen)).toMatchObject({
     state: "poor",
     found: "20.0 % of the requested CPU time went to other virtual machines",
   });
@@ -98,8 +98,8 @@ test("stolen time is a fraction of the CPU time that this machine requested", ()
 
 test("detects throttling by the CPU quota of a parent cgroup", () => {
   const file = "/sys/fs/cgroup/app.slice/cpu.stat";
-  expect(check("CPU quota", QUIET)?.found).toContain("1.50 cores");
-  expect(check("CPU quota", { ...QUIET, [file]: "nr_periods 99\nnr_throttled 7\n" })).toEqual({
+  expect(runCheck("CPU quota", QUIET)?.found).toContain("1.50 cores");
+  expect(runCheck("CPU quota", { ...QUIET, [file]: "nr_periods 99\nnr_throttled 7\n" })).toEqual({
     name: "CPU quota",
     state: "poor",
     found: "throttled 3 times: the limit is 1.50 cores",
@@ -114,7 +114,7 @@ test("advises lifting a container's CPU quota on its host", () => {
     "/sys/fs/cgroup/cpu.stat": "nr_periods 5\nnr_throttled 0\n",
   };
   const after = { ...before, "/sys/fs/cgroup/cpu.stat": "nr_periods 9\nnr_throttled 4\n" };
-  expect(check("CPU quota", after, before)).toMatchObject({
+  expect(runCheck("CPU quota", after, before)).toMatchObject({
     state: "poor",
     found: expect.stringMatching(/^throttled 4 times: the limit is 0\.50* cores$/),
     cure: expect.stringContaining("--cpuset-cpus"),
@@ -130,54 +130,57 @@ test("reads the CPU quota from the files of cgroup v1", () => {
     "/sys/fs/cgroup/cpu/cpu.cfs_quota_us": "-1\n",
     "/sys/fs/cgroup/cpu/cpu.cfs_period_us": "100000\n",
   };
-  expect(check("CPU quota", before, before)).toMatchObject({ state: "good" });
+  expect(runCheck("CPU quota", before, before)).toMatchObject({ state: "good" });
   const after = { ...before, "/sys/fs/cgroup/cpu/box/cpu.stat": "nr_periods 9\nnr_throttled 1\n" };
-  expect(check("CPU quota", after, before)).toMatchObject({
+  expect(runCheck("CPU quota", after, before)).toMatchObject({
     state: "poor",
     cure: "echo -1 | sudo tee /sys/fs/cgroup/cpu/box/cpu.cfs_quota_us",
   });
 });
 
 test("swap is rated poor when pages move in or out, not when it is merely in use", () => {
-  expect(check("swap", QUIET)?.found).toMatch(/^1\.00.MiB in use, no swapping$/);
+  expect(runCheck("swap", QUIET)?.found).toMatch(/^1\.00.MiB in use, no swapping$/);
   const moving = { ...QUIET, "/proc/vmstat": "pswpin 35\npswpout 41\n" };
-  expect(check("swap", moving)).toMatchObject({ state: "poor", cure: "sudo swapoff -a" });
+  expect(runCheck("swap", moving)).toMatchObject({ state: "poor", cure: "sudo swapoff -a" });
 });
 
 test("memory pressure is rated poor above 1 % of the time", () => {
-  const waited = (total: number) => ({
+  const createPressureFiles = (total: number) => ({
     ...QUIET,
     "/proc/pressure/memory": `some avg10=9.00 avg60=0.00 avg300=0.00 total=${total}\n`,
   });
-  expect(check("memory pressure", waited(5000 + 10_000))?.state).toBe("good");
-  expect(check("memory pressure", waited(5000 + 10_001))?.state).toBe("poor");
+  expect(runCheck("memory pressure", createPressureFiles(5000 + 10_000))?.state).toBe("good");
+  expect(runCheck("memory pressure", createPressureFiles(5000 + 10_001))?.state).toBe("poor");
 });
 
 test("every check is unknown if the kernel provides no files", () => {
-  const nothing = takeSample(systemFiles({}));
-  const checks = [...runCounterChecks(nothing, nothing, 1e9), ...runSettingChecks(systemFiles({}))];
+  const emptySample = takeSample(createFakeSystemFiles({}));
+  const checks = [
+    ...runCounterChecks(emptySample, emptySample, 1e9),
+    ...runSettingChecks(createFakeSystemFiles({})),
+  ];
   expect(checks).toHaveLength(7);
   expect(new Set(checks.map(({ state }) => state))).toEqual(new Set(["unknown"]));
 });
 
 test("checks turbo and SMT, and gives the commands that disable them", () => {
   const cpu = "/sys/devices/system/cpu";
-  const settings = (texts: Texts) =>
-    runSettingChecks(systemFiles(texts)).map(({ state, cure }) => [state, cure]);
+  const checkSettings = (texts: SystemFileTexts) =>
+    runSettingChecks(createFakeSystemFiles(texts)).map(({ state, cure }) => [state, cure]);
   expect(
-    settings({ [`${cpu}/intel_pstate/no_turbo`]: "0\n", [`${cpu}/smt/active`]: "1\n" }),
+    checkSettings({ [`${cpu}/intel_pstate/no_turbo`]: "0\n", [`${cpu}/smt/active`]: "1\n" }),
   ).toEqual([
     ["poor", `echo 1 | sudo tee ${cpu}/intel_pstate/no_turbo`],
     ["poor", `echo off | sudo tee ${cpu}/smt/control`],
   ]);
-  expect(settings({ [`${cpu}/cpufreq/boost`]: "1\n" })[0]).toEqual([
+  expect(checkSettings({ [`${cpu}/cpufreq/boost`]: "1\n" })[0]).toEqual([
     "poor",
     `echo 0 | sudo tee ${cpu}/cpufreq/boost`,
   ]);
   for (const off of [{ "intel_pstate/no_turbo": "1" }, { "cpufreq/boost": "0" }]) {
     const texts = Object.entries({ ...off, "smt/active": "0" });
     expect(
-      settings(Object.fromEntries(texts.map(([file, text]) => [`${cpu}/${file}`, text]))),
+      checkSettings(Object.fromEntries(texts.map(([file, text]) => [`${cpu}/${file}`, text]))),
     ).toEqual([
       ["good", ""],
       ["good", ""],

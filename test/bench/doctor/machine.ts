@@ -5,9 +5,9 @@ import type { File } from "../../../engines/storage/filesystem.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 /** The contents of files in /proc and /sys, by path. */
-export type Texts = Readonly<Record<string, string>>;
+export type SystemFileTexts = Readonly<Record<string, string>>;
 
-export function systemFiles(texts: Texts) {
+export function createFakeSystemFiles(texts: SystemFileTexts) {
   return {
     readFileSync(path: string): Uint8Array {
       const text = texts[path];
@@ -36,7 +36,10 @@ export interface FakeMachine extends ExaminedMachine {
 }
 
 /** Creates a machine that is fast and steady, except for the given durations. */
-export function machineOf(durations: Durations = {}, texts: Texts = {}): FakeMachine {
+export function createFakeMachine(
+  durations: Durations = {},
+  texts: SystemFileTexts = {},
+): FakeMachine {
   const { work = () => 1e7, sync = () => 1e6, lateness = () => 1e5 } = durations;
   const time = new VirtualTime();
   const counts = { work: 0, sync: 0, timer: 0 };
@@ -53,7 +56,7 @@ export function machineOf(durations: Durations = {}, texts: Texts = {}): FakeMac
       nextTurn: (callback) => time.nextTurn(callback),
       after: (delayNs, callback) => time.after(delayNs + lateness(counts.timer++), callback),
     },
-    files: { ...systemFiles(texts), openSync: () => file as unknown as File },
+    files: { ...createFakeSystemFiles(texts), openSync: () => file as unknown as File },
     work: () => time.spend(work(counts.work++)),
   };
 }

@@ -24,12 +24,16 @@ import { Random } from "../../../workloads/random.ts";
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SEED = 7;
 /** Every fault except "kill -9", which needs a separate process and is tested in suite.test.ts. */
-const INSIDE = FAULT_NAMES.filter((name) => name !== "kill -9");
+const IN_PROCESS_FAULTS = FAULT_NAMES.filter((name) => name !== "kill -9");
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-faults-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
-function prepare(module: EngineModule, durability: Durability, seed: number): Promise<FaultCases> {
+function prepareCases(
+  module: EngineModule,
+  durability: Durability,
+  seed: number,
+): Promise<FaultCases> {
   const dir = fs.mkdtempSync(path.join(root, "case-"));
   const record = () => expect.fail("the built-in engines must not need a system call recording");
   return FaultCases.prepare({ module, durability, settings: {}, dir, record }, seed);
@@ -44,7 +48,7 @@ const LEVELS = isNightly ? (["os", "group", "sync"] as const) : (["os", "group"]
  * The number of cases per fault in the nightly run, for two durability levels together. Regular
  * runs try only a few.
  */
-const NIGHTLY: Partial<Record<FaultName, number>> = {
+const NIGHTLY_CASE_COUNTS: Partial<Record<FaultName, number>> = {
   "changed byte": 300_000,
   "crash point": 10_000,
   "power loss": 100_000,
@@ -52,25 +56,25 @@ const NIGHTLY: Partial<Record<FaultName, number>> = {
 
 describe.each(["hashlog", "lsm", "memory"])("%s", (name) => {
   describe.each(LEVELS)("at durability %s", (durability) => {
-    test.each(INSIDE)("never returns wrong data after: %s", async (fault) => {
+    test.each(IN_PROCESS_FAULTS)("never returns wrong data after: %s", async (fault) => {
       const module = await loadEngine(name);
-      const wanted = isNightly ? (NIGHTLY[fault] ?? 10_000) / 2 : 25;
+      const targetCases = isNightly ? (NIGHTLY_CASE_COUNTS[fault] ?? 10_000) / 2 : 25;
       let tried = 0;
       // Once every position has been tried, the next seed damages each position in a different way.
-      for (let seed = SEED; tried < wanted; seed++) {
-        const cases = await prepare(module, durability, seed);
+      for (let seed = SEED; tried < targetCases; seed++) {
+        const cases = await prepareCases(module, durability, seed);
         const { possible } = cases.getScope(fault);
         const before = tried;
-        const step = Math.max(1, Math.floor(Math.min(possible, 100_000) / (wanted - tried)));
-        for (let n = 0; n < possible && tried < wanted; n += step) {
-          const answer = await cases.run(fault, n);
-          if (answer === undefined) continue;
+        const step = Math.max(1, Math.floor(Math.min(possible, 100_000) / (targetCases - tried)));
+        for (let n = 0; n < possible && tried < targetCases; n += step) {
+          const result = await cases.run(fault, n);
+          if (result === undefined) continue;
           tried++;
-          const where = `seed ${seed}, ${fault} ${n}: ${answer.what}`;
-          expect(["detected", "recovered", "prefix"], where).toContain(answer.outcome);
+          const label = `seed ${seed}, ${fault} ${n}: ${result.what}`;
+          expect(["detected", "recovered", "prefix"], label).toContain(result.outcome);
         }
         expect(tried, fault).toBeGreaterThan(before);
-        if (!isNightly || !(fault in NIGHTLY)) break;
+        if (!isNightly || !(fault in NIGHTLY_CASE_COUNTS)) break;
       }
     });
   });
@@ -95,8 +99,13 @@ describe("damage", () => {
         expect(damage.files.get(damage.file)).not.toEqual(files.get(damage.file));
         seen.add(`${damage.file} ${damage.from}`);
       }
-      const least = { "changed byte": 3003, "cut file": 3003, "older file": 1, "missing file": 2 };
-      expect(seen.size).toBe((least as Record<string, number>)[kind] ?? seen.size);
+      const expectedCounts = {
+        "changed byte": 3003,
+        "cut file": 3003,
+        "older file": 1,
+        "missing file": 2,
+      };
+      expect(seen.size).toBe((expectedCounts as Record<string, number>)[kind] ?? seen.size);
       expect(createDamage(kind, count, { files, older, random: new Random(1) })).toBeUndefined();
     },
   );
@@ -104,9 +113,9 @@ describe("damage", () => {
 
 describe("checkStoreState", () => {
   const states = computeExpectedStates(20, true);
-  const never = () => false;
+  const allowNoPrefix = () => false;
 
-  async function opened(writes: number) {
+  async function openWithWrites(writes: number) {
     const module = await loadEngine("memory");
     const options = { dir: "/store", fileSystem: new MemoryDisk().mount() };
     const engine = await module.open(completeOptions(options));
@@ -115,29 +124,33 @@ describe("checkStoreState", () => {
   }
 
   test("accepts a store with all writes, or with a prefix where that is allowed", async () => {
-    expect(await checkStoreState(await opened(20), states, never)).toEqual({
+    expect(await checkStoreState(await openWithWrites(20), states, allowNoPrefix)).toEqual({
       outcome: "recovered",
     });
-    const engine = await opened(19);
+    const engine = await openWithWrites(19);
     expect(await checkStoreState(engine, states, (n) => n >= 19)).toEqual({ outcome: "prefix" });
-    expect((await checkStoreState(engine, states, never)).outcome).not.toBe("prefix");
+    expect((await checkStoreState(engine, states, allowNoPrefix)).outcome).not.toBe("prefix");
   });
 
   test("detects a value that was never written, a missing key and a resurrected key", async () => {
-    const engine = await opened(20);
-    const there = states.at(-1)!.findIndex((write) => write > 0);
-    const gone = states.at(-1)!.indexOf(0);
-    const [key, absent] = [KEY_BYTES[there]!, KEY_BYTES[gone]!];
+    const engine = await openWithWrites(20);
+    const presentIndex = states.at(-1)!.findIndex((write) => write > 0);
+    const deletedIndex = states.at(-1)!.indexOf(0);
+    const [key, absent] = [KEY_BYTES[presentIndex]!, KEY_BYTES[deletedIndex]!];
     const value = (await engine.get(key))!;
     const wrong = value.slice();
     wrong[wrong.length - 1]! ^= 1;
     await engine.put(key, wrong);
     const invented = { outcome: "wrongValue", hasUnwrittenValue: true };
-    expect(await checkStoreState(engine, states, never)).toMatchObject(invented);
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject(invented);
     await engine.delete(key);
-    expect(await checkStoreState(engine, states, never)).toMatchObject({ outcome: "missingKey" });
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject({
+      outcome: "missingKey",
+    });
     await engine.put(key, value);
     await engine.put(absent, value);
-    expect(await checkStoreState(engine, states, never)).toMatchObject({ outcome: "resurrected" });
+    expect(await checkStoreState(engine, states, allowNoPrefix)).toMatchObject({
+      outcome: "resurrected",
+    });
   });
 });

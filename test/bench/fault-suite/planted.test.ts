@@ -12,7 +12,7 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { FaultName } from "../../../reports/model/fault-kinds.ts";
 import { countIncorrectOutcomes } from "../../../reports/model/fault-result.ts";
-import { type PlantedBug, plantedEngine } from "../../support/planted-engine.ts";
+import { type PlantedBug, writeEngineWithBug } from "../../support/planted-engine.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-planted-"));
@@ -27,11 +27,12 @@ interface Planted extends PlantedBug {
   readonly fault: FaultName;
   readonly durability: Durability;
   /** Whether the bug is tested in regular runs too, and not only in the nightly run. */
-  readonly byDay?: boolean;
+  readonly runsAlways?: boolean;
 }
 
 const LOG = "storage/log-writer.ts";
-const TORN = "if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);";
+const CUT_TORN_TAIL =
+  "if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);";
 const CLOSING = "\n    } finally {\n      await this.closeFiles()";
 const VERIFY =
   "checksumWords(buffer.words, word + 1, (length >>> 2) - 1, seed) === buffer.words[word]! &&";
@@ -40,7 +41,7 @@ const BUGS: readonly Planted[] = [
   {
     what: "an acknowledgement before the sync",
     fault: "power loss",
-    byDay: true,
+    runsAlways: true,
     engine: "lsm",
     durability: "group",
     file: LOG,
@@ -60,7 +61,7 @@ const BUGS: readonly Planted[] = [
     what: "a checksum that is skipped",
     engine: "lsm",
     fault: "changed byte",
-    byDay: true,
+    runsAlways: true,
     durability: "os",
     file: "storage/record.ts",
     from: VERIFY,
@@ -108,7 +109,7 @@ const BUGS: readonly Planted[] = [
     fault: "crash point",
     durability: "os",
     file: LOG,
-    byDay: true,
+    runsAlways: true,
     from: "i + 1 < batch.count ? FLAG_BATCH_CONTINUES : 0,",
     to: "0 * FLAG_BATCH_CONTINUES,",
   },
@@ -118,7 +119,7 @@ const BUGS: readonly Planted[] = [
     fault: "crash point",
     durability: "os",
     file: "lsm/recovery.ts",
-    from: TORN,
+    from: CUT_TORN_TAIL,
     to: "",
   },
   {
@@ -159,15 +160,15 @@ const BUGS: readonly Planted[] = [
   },
 ];
 
-const tried = BUGS.filter(({ byDay }) => isNightly || byDay);
+const selectedBugs = BUGS.filter(({ runsAlways }) => isNightly || runsAlways);
 
-test.each(tried)("finds $what, with $fault on $engine", async ({ what, engine, ...bug }) => {
+test.each(selectedBugs)("finds $what, with $fault on $engine", async ({ what, engine, ...bug }) => {
   const { fault, durability } = bug;
   const module = await loadEngine(engine);
-  const specifier = plantedEngine(root, engine, what.replaceAll(" ", "-"), bug);
-  const lies = async (mine: string) => {
+  const specifier = writeEngineWithBug(root, engine, what.replaceAll(" ", "-"), bug);
+  const countViolations = async (engineSpecifier: string) => {
     const [row] = await runFaultSuiteOnEngine(
-      { name: module.name, specifier: mine, module, settings: {} },
+      { name: module.name, specifier: engineSpecifier, module, settings: {} },
       {
         durability,
         seed: 1,
@@ -184,6 +185,6 @@ test.each(tried)("finds $what, with $fault on $engine", async ({ what, engine, .
     );
     return countIncorrectOutcomes(row!);
   };
-  expect(await lies(engine)).toBe(0);
-  expect(await lies(specifier)).toBeGreaterThan(0);
+  expect(await countViolations(engine)).toBe(0);
+  expect(await countViolations(specifier)).toBeGreaterThan(0);
 });

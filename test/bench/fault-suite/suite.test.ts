@@ -27,7 +27,7 @@ const TINY = new URL("../../../docs/examples/tiny-engine.ts", import.meta.url);
  * Writes a copy of the tiny example engine from the docs with `from` replaced by `to`, and returns
  * its path.
  */
-function changedEngine(name: string, from: string, to: string): string {
+function writeModifiedEngine(name: string, from: string, to: string): string {
   const text = fs.readFileSync(TINY, "utf8");
   expect(text).toContain(from);
   const file = path.join(root, `${name}.mts`);
@@ -50,34 +50,34 @@ const OPTIONS = {
   onRow: () => {},
 } as const satisfies Partial<FaultSuiteOptions>;
 
-async function named(specifier: string): Promise<FaultSuiteEngine> {
+async function loadSuiteEngine(specifier: string): Promise<FaultSuiteEngine> {
   const module = await loadEngine(specifier);
   return { name: module.name, specifier, module, settings: {} };
 }
 
 /** Runs up to `casesMax` cases of one fault. */
-async function hurt(
+async function injectFault(
   specifier: string,
   fault: FaultName,
   casesMax: number,
   durability: Durability = "os",
 ) {
   const options = { ...OPTIONS, durability, faults: [fault], casesMax };
-  return runFaultSuiteOnEngine(await named(specifier), options);
+  return runFaultSuiteOnEngine(await loadSuiteEngine(specifier), options);
 }
 
 describe("an engine that hangs or dies when it opens a store that it did not create", () => {
   const OPENING = "  const { dir, durability, fileSystem, settings } = options;";
 
   /** @param action the statement that the engine executes when it opens such a store */
-  function lostEngine(name: string, then: string): string {
+  function writeFailingEngine(name: string, action: string): string {
     const known = "(globalThis.known ??= new WeakSet())";
-    const isStrange = `fileSystem.existsSync(dir) && !${known}.has(fileSystem)`;
-    const opening = `${OPENING}\n  if (${isStrange}) ${then};\n  ${known}.add(fileSystem);`;
-    return changedEngine(name, OPENING, opening);
+    const isUnknownStore = `fileSystem.existsSync(dir) && !${known}.has(fileSystem)`;
+    const opening = `${OPENING}\n  if (${isUnknownStore}) ${action};\n  ${known}.add(fileSystem);`;
+    return writeModifiedEngine(name, OPENING, opening);
   }
 
-  function hurtFile(specifier: string, options: Partial<FaultSuiteOptions>) {
+  function injectFileFaults(specifier: string, options: Partial<FaultSuiteOptions>) {
     const module = { version: () => "1" };
     return runFaultSuiteOnEngine(
       { name: "tiny", specifier, module, settings: {} },
@@ -86,15 +86,22 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
   }
 
   test("a process terminated from outside does not count against its engine", async () => {
-    const then = 'process.kill(process.pid, "SIGTERM")';
-    const rows = await hurtFile(lostEngine("interrupted", `{ ${then}; ${HANG}; }`), {});
-    const seen = { cases: 0, crash: 0, note: expect.stringContaining("the run was interrupted") };
-    expect(rows).toMatchObject([seen, seen]);
+    const action = 'process.kill(process.pid, "SIGTERM")';
+    const rows = await injectFileFaults(
+      writeFailingEngine("interrupted", `{ ${action}; ${HANG}; }`),
+      {},
+    );
+    const expectedRow = {
+      cases: 0,
+      crash: 0,
+      note: expect.stringContaining("the run was interrupted"),
+    };
+    expect(rows).toMatchObject([expectedRow, expectedRow]);
   });
 
   test("each hang ends its case, and the rest are skipped after several hangs", async () => {
     const limits = { ...OPTIONS.limits, hangMs: 1, failuresMax: 3 };
-    const rows = await hurtFile(lostEngine("hanging", HANG), { limits });
+    const rows = await injectFileFaults(writeFailingEngine("hanging", HANG), { limits });
     expect(rows).toHaveLength(2);
     for (const row of rows) {
       expect(row).toMatchObject({ cases: 3, hang: 3, crash: 0 });
@@ -105,7 +112,7 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
 
   test("the remaining cases are skipped after several crashes", async () => {
     const failuresMax = isNightly ? FAULT_SUITE_LIMITS.failuresMax : 3;
-    const [row] = await hurtFile(lostEngine("dying", "process.exit(7)"), {
+    const [row] = await injectFileFaults(writeFailingEngine("dying", "process.exit(7)"), {
       faults: ["cut file"],
       limits: { ...OPTIONS.limits, failuresMax },
     });
@@ -119,7 +126,7 @@ describe("an engine that hangs or dies when it opens a store that it did not cre
 
 test("later faults are skipped once the first ones have used up the time limit", async () => {
   let isOver = false;
-  const [first, second] = await runFaultSuiteOnEngine(await named("lsm"), {
+  const [first, second] = await runFaultSuiteOnEngine(await loadSuiteEngine("lsm"), {
     ...OPTIONS,
     faults: ["changed byte", "cut file"],
     casesMax: 5,
@@ -138,7 +145,7 @@ test("faults get equal shares of the time that remains after the engine has load
   const mark = path.join(root, "loaded");
   const first = "function apply(";
   const load = `import fs from "node:fs";\nfs.writeFileSync(${JSON.stringify(mark)}, "");\n`;
-  const specifier = changedEngine("loading", first, load + first);
+  const specifier = writeModifiedEngine("loading", first, load + first);
   // Loading the engine takes three quarters of the time, and each clock reading takes one second.
   let seconds = 0;
   const clock = { now: () => (++seconds + (fs.existsSync(mark) ? 3000 : 0)) * 1e9 };
@@ -146,9 +153,9 @@ test("faults get equal shares of the time that remains after the engine has load
     { name: "tiny", specifier, module: { version: () => "1" }, settings: {} },
     { ...OPTIONS, faults: ["changed byte", "cut file"], clock, secondsPerFault: 2000 },
   );
-  const [one, other] = rows.map(({ cases }) => cases) as [number, number];
-  expect(one).toBeGreaterThan(100);
-  expect(Math.abs(one - other)).toBeLessThan(5);
+  const [firstCases, secondCases] = rows.map(({ cases }) => cases) as [number, number];
+  expect(firstCases).toBeGreaterThan(100);
+  expect(Math.abs(firstCases - secondCases)).toBeLessThan(5);
 });
 
 const NATIVE = ["rocksdb", "leveldb", "lmdb", "sqlite"];
@@ -158,7 +165,7 @@ test.each(["hashlog", "lsm", "memory", ...NATIVE])(
   async (name) => {
     const module = await loadEngine(name);
     if (module.version().endsWith("not installed")) return;
-    const [bytes] = await hurt(name, "changed byte", 40);
+    const [bytes] = await injectFault(name, "changed byte", 40);
     expect(bytes!.cases).toBe(40);
     const isInvented = bytes!.example?.what.includes("that was never written") === true;
     expect(isInvented, bytes!.example?.what).toBe(!module.supports.verifiesReads);
@@ -169,7 +176,7 @@ test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
   "%s survives kills of its process",
   async (name) => {
     if ((await loadEngine(name)).version().endsWith("not installed")) return;
-    const [row] = await hurt(name, "kill -9", 3);
+    const [row] = await injectFault(name, "kill -9", 3);
     expect(row!.cases).toBe(3);
     expect(countIncorrectOutcomes(row!), row!.example?.what).toBe(0);
   },
@@ -185,13 +192,13 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
        const open = (options) => sqliteModule.open({ ...options, durability: "os" });
        export const engine = { ...sqliteModule, name: "hasty", open };`,
     );
-    const of = async (specifier: string) => {
-      const [row] = await hurt(specifier, "power loss", 30, "group");
+    const runFault = async (specifier: string) => {
+      const [row] = await injectFault(specifier, "power loss", 30, "group");
       expect(row!.cases, row!.note).toBe(30);
       return countIncorrectOutcomes(row!);
     };
-    expect(await of("sqlite")).toBe(0);
-    expect(await of(hasty)).toBeGreaterThan(0);
+    expect(await runFault("sqlite")).toBe(0);
+    expect(await runFault(hasty)).toBeGreaterThan(0);
   });
 
   test("an engine that acknowledges before writing loses data on crash or disk fault", async () => {
@@ -230,26 +237,26 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
       ["full disk", 2],
       ["failing disk", 2],
     ] as const) {
-      const of = async (specifier: string) => {
-        const [row] = await hurt(specifier, fault, casesMax);
+      const runFault = async (specifier: string) => {
+        const [row] = await injectFault(specifier, fault, casesMax);
         expect(row!.cases, row!.note).toBe(casesMax);
         return row!;
       };
-      const honest = await of("sqlite");
+      const honest = await runFault("sqlite");
       expect(countIncorrectOutcomes(honest), honest.example?.what).toBe(0);
       expect(honest.note).toContain("strace");
-      expect(countIncorrectOutcomes(await of(late)), fault).toBeGreaterThan(0);
+      expect(countIncorrectOutcomes(await runFault(late)), fault).toBeGreaterThan(0);
     }
   });
 
   test("detects an engine that fails to open, dies or hangs after a crash", async () => {
     const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    for (const [end, counted, hangMs] of [
+    for (const [end, outcome, hangMs] of [
       ['throw new Error("not closed")', "missingKey", 600_000],
       ["process.exit(7)", "crash", 600_000],
       [HANG, "hang", 2000],
     ] as const) {
-      const fragile = path.join(root, `fragile-${counted}.mjs`);
+      const fragile = path.join(root, `fragile-${outcome}.mjs`);
       fs.writeFileSync(
         fragile,
         `import fs from "node:fs";
@@ -270,9 +277,9 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
       );
       const limits = { ...OPTIONS.limits, hangMs };
       const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
-      const [row] = await runFaultSuiteOnEngine(await named(fragile), options);
+      const [row] = await runFaultSuiteOnEngine(await loadSuiteEngine(fragile), options);
       expect(row!.cases, row!.note).toBe(2);
-      expect(row![counted]).toBeGreaterThan(0);
+      expect(row![outcome]).toBeGreaterThan(0);
     }
   });
 
@@ -291,13 +298,13 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
        };
        export const engine = { ...sqliteModule, name: "linking", open };`,
     );
-    const [row] = await hurt(linking, "crash point", 5);
+    const [row] = await injectFault(linking, "crash point", 5);
     expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
     expect(row!.note).toContain("not tried: cannot record system calls: link on store/ENGINE");
   });
 });
 
 test("the row of a built-in engine notes how power loss is simulated", async () => {
-  const [row] = await hurt("lsm", "power loss", 1);
+  const [row] = await injectFault("lsm", "power loss", 1);
   expect(row).toMatchObject({ cases: 1, note: "the engine's disk is simulated in memory" });
 });

@@ -4,12 +4,12 @@ import { systemTimer, type Timer } from "../../../bench/measure/timer.ts";
 
 test("a caller that must wait for the port lock is notified once", async () => {
   const first = await lockPorts(systemTimer);
-  const timer: Timer = { ...systemTimer, after: (_, look) => systemTimer.after(0, look) };
-  let told = 0;
+  const timer: Timer = { ...systemTimer, after: (_, callback) => systemTimer.after(0, callback) };
+  let notifications = 0;
   const second = await lockPorts(timer, () => {
-    told++;
+    notifications++;
     first.release();
   });
   second.release();
-  expect(told).toBe(1);
+  expect(notifications).toBe(1);
 });

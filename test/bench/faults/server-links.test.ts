@@ -11,92 +11,96 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 
 const HOST = "127.0.0.1";
 const NAMES = ["a", "b", "c"];
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
 });
 
 /** Starts echo servers with links between them. */
-async function open() {
+async function startEchoServers() {
   const ports = new Map<string, number>();
   for (const name of NAMES) {
     const echo = net.createServer((socket) => socket.pipe(socket).on("error", () => {}));
     await new Promise<void>((resolve) => echo.listen(0, HOST, resolve));
     ports.set(name, (echo.address() as net.AddressInfo).port);
-    closing.push(() => echo.close());
+    cleanups.push(() => echo.close());
   }
   const links = new ServerLinks(ports, { clock: systemClock, timer: systemTimer });
-  closing.push(() => links.close());
+  cleanups.push(() => links.close());
   return { links, ports };
 }
 
-class Talk {
+class EchoClient {
   readonly #socket: net.Socket;
-  heard = "";
+  received = "";
 
   constructor(socket: net.Socket) {
     this.#socket = socket;
-    closing.push(() => socket.destroy());
+    cleanups.push(() => socket.destroy());
     socket.on("error", () => {});
     socket.on("data", (bytes) => {
-      this.heard += bytes;
+      this.received += bytes;
     });
   }
 
-  say(text: string): void {
+  send(text: string): void {
     this.#socket.write(text);
   }
 
-  async hears(text: string): Promise<void> {
-    while (!this.heard.includes(text)) {
+  async waitFor(text: string): Promise<void> {
+    while (!this.received.includes(text)) {
       await new Promise((resolve) => this.#socket.once("data", resolve));
     }
   }
 }
 
 test("servers that are partitioned off together stay connected to each other", async () => {
-  const { links } = await open();
-  const talk = async (from: string, to: string) => {
-    return new Talk(net.connect(await links.getLinkPort(from, to), HOST));
+  const { links } = await startEchoServers();
+  const connectClient = async (from: string, to: string) => {
+    return new EchoClient(net.connect(await links.getLinkPort(from, to), HOST));
   };
-  const [ab, ac, ca] = [await talk("a", "b"), await talk("a", "c"), await talk("c", "a")];
-  for (const each of [ab, ac, ca]) {
-    each.say("before");
-    await each.hears("before");
+  const [ab, ac, ca] = [
+    await connectClient("a", "b"),
+    await connectClient("a", "c"),
+    await connectClient("c", "a"),
+  ];
+  for (const client of [ab, ac, ca]) {
+    client.send("before");
+    await client.waitFor("before");
   }
   await links.cut("a", "b");
   expect(NAMES.map((name) => links.isCut(name))).toEqual([true, true, false]);
-  for (const each of [ac, ca, ab]) each.say("cut");
-  await ab.hears("cut");
-  expect([ac.heard, ca.heard]).toEqual(["before", "before"]);
+  for (const client of [ac, ca, ab]) client.send("cut");
+  await ab.waitFor("cut");
+  expect([ac.received, ca.received]).toEqual(["before", "before"]);
   await links.heal("a", "b");
-  await ac.hears("cut");
-  await ca.hears("cut");
+  await ac.waitFor("cut");
+  await ca.waitFor("cut");
 });
 
 test("connections through a server's proxy use that server's links", async () => {
-  const { links, ports } = await open();
+  const { links, ports } = await startEchoServers();
   const proxy = await PeerProxy.open((port) => {
     const to = NAMES.find((name) => ports.get(name) === port);
     return to === undefined ? undefined : links.getLinkPort("a", to);
   });
-  closing.push(() => proxy.close());
+  cleanups.push(() => proxy.close());
   const { port } = new URL(proxy.address);
   const connect = (to: number) =>
     new Promise<net.Socket>((resolve, reject) => {
-      const asked = http.request({ host: HOST, port, method: "CONNECT", path: `${HOST}:${to}` });
-      asked.once("connect", (_, socket) => resolve(socket)).once("error", reject);
-      asked.end();
+      const request = http.request({ host: HOST, port, method: "CONNECT", path: `${HOST}:${to}` });
+      request.once("connect", (_, socket) => resolve(socket)).once("error", reject);
+      request.end();
     });
   const [toB, toC] = [
-    new Talk(await connect(ports.get("b")!)),
-    new Talk(await connect(ports.get("c")!)),
+    new EchoClient(await connect(ports.get("b")!)),
+    new EchoClient(await connect(ports.get("c")!)),
   ];
   await links.cut("c");
-  for (const each of [toC, toB]) each.say("x");
-  await toB.hears("x");
-  expect(toC.heard).toBe("");
+  for (const client of [toC, toB]) client.send("x");
+  await toB.waitFor("x");
+  expect(toC.received).toBe("");
   await links.healAll();
-  await toC.hears("x");
+  await toC.waitFor("x");
   await expect(connect(1)).rejects.toThrow("socket hang up");
 });

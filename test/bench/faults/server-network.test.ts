@@ -9,7 +9,7 @@ afterEach(() => {
   vi.unstubAllEnvs();
 });
 
-const cableOf = (network: string) => Object.keys(os.networkInterfaces()).includes(network);
+const hasInterface = (network: string) => Object.keys(os.networkInterfaces()).includes(network);
 
 test("without network namespaces, a partition is rejected with advice", async () => {
   vi.stubEnv("PATH", "/nowhere");
@@ -30,12 +30,12 @@ test.skipIf(findNamespaceProblem() !== undefined)(
     const network = await ServerNetwork.open(["a", "b"]);
     console.log(network.getHost("a").split(".")[2]);
     setInterval(() => {}, 1e6);`;
-    const words = ["--input-type=module-typescript", "-e", program];
-    const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
-    const [number] = (await once(child.stdout, "data")) as [Buffer];
-    const cable = `ringbench${String(number).trim()}`;
-    expect(cableOf(cable)).toBe(true);
+    const args = ["--input-type=module-typescript", "-e", program];
+    const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
+    const [subnet] = (await once(child.stdout, "data")) as [Buffer];
+    const interfaceName = `ringbench${String(subnet).trim()}`;
+    expect(hasInterface(interfaceName)).toBe(true);
     child.kill("SIGKILL");
-    await vi.waitFor(() => expect(cableOf(cable)).toBe(false), { timeout: 600_000 });
+    await vi.waitFor(() => expect(hasInterface(interfaceName)).toBe(false), { timeout: 600_000 });
   },
 );

@@ -5,10 +5,10 @@ import { systemTimer } from "../../../bench/measure/timer.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
 
-const closing: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 
 /** Starts an echo server behind a proxy, and connects to the proxy. */
-async function open() {
+async function connectThroughProxy() {
   const echo = net.createServer((socket) => socket.pipe(socket).on("error", () => {}));
   await new Promise<void>((resolve) => echo.listen(0, "127.0.0.1", resolve));
   const { port } = echo.address() as net.AddressInfo;
@@ -17,7 +17,7 @@ async function open() {
   const proxy = await TcpProxy.open({ target, ...world });
   const socket = net.connect(proxy.port, "127.0.0.1");
   await new Promise<void>((resolve) => socket.once("connect", resolve));
-  closing.push(
+  cleanups.push(
     () => socket.destroy(),
     () => proxy.close(),
     () => echo.close(),
@@ -26,73 +26,73 @@ async function open() {
 }
 
 /** Resolves with all received data once at least `length` bytes have arrived. */
-function hear(socket: net.Socket, length: number): Promise<Buffer> {
+function receive(socket: net.Socket, length: number): Promise<Buffer> {
   const parts: Buffer[] = [];
-  let heard = 0;
+  let received = 0;
   return new Promise((resolve) => {
     socket.on("data", (part) => {
       parts.push(part as Buffer);
-      heard += part.length;
-      if (heard >= length) resolve(Buffer.concat(parts));
+      received += part.length;
+      if (received >= length) resolve(Buffer.concat(parts));
     });
   });
 }
 
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
 });
 
 describe("TcpProxy", () => {
   test("keeps all bytes in order, whatever the delays", async () => {
-    const { proxy, socket } = await open();
+    const { proxy, socket } = await connectThroughProxy();
     proxy.set({ delayMs: 1, jitterMs: 5 });
     const sent = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 31) & 255));
-    const heard = hear(socket, sent.length);
+    const received = receive(socket, sent.length);
     for (let at = 0; at < sent.length; at += 10_000) socket.write(sent.subarray(at, at + 10_000));
-    expect((await heard).equals(sent)).toBe(true);
+    expect((await received).equals(sent)).toBe(true);
   });
 
   test("forwards pending data before it forwards the end of the stream", async () => {
-    const { proxy, socket } = await open();
+    const { proxy, socket } = await connectThroughProxy();
     proxy.set({ delayMs: 20 });
-    const heard = hear(socket, 3);
+    const received = receive(socket, 3);
     const ended = new Promise((resolve) => socket.once("end", resolve));
     socket.end("bye");
-    expect(String(await heard)).toBe("bye");
+    expect(String(await received)).toBe("bye");
     await ended;
   });
 
   test("applies its delay in both directions", async () => {
-    const { proxy, socket } = await open();
+    const { proxy, socket } = await connectThroughProxy();
     proxy.set({ delayMs: 40 });
     const beganNs = systemClock.now();
-    const heard = hear(socket, 1);
+    const received = receive(socket, 1);
     socket.write("x");
-    await heard;
+    await received;
     expect(systemClock.now() - beganNs).toBeGreaterThanOrEqual(80e6);
   });
 
   test("forwards nothing while cut, and resumes without loss once healed", async () => {
-    const { proxy, socket } = await open();
+    const { proxy, socket } = await connectThroughProxy();
     proxy.set({ isCut: true });
-    let isHeard = false;
-    const heard = hear(socket, 5).then((bytes) => {
-      isHeard = true;
+    let hasReceived = false;
+    const received = receive(socket, 5).then((bytes) => {
+      hasReceived = true;
       return String(bytes);
     });
     socket.write("hello");
     await new Promise<void>((resolve) => void systemTimer.after(50e6, resolve));
-    expect(isHeard).toBe(false);
+    expect(hasReceived).toBe(false);
     proxy.set({});
-    expect(await heard).toBe("hello");
+    expect(await received).toBe("hello");
   });
 
   test("resets its connections on request", async () => {
-    const { proxy, socket } = await open();
+    const { proxy, socket } = await connectThroughProxy();
     const error = new Promise<NodeJS.ErrnoException>((resolve) => socket.once("error", resolve));
-    const heard = hear(socket, 1);
+    const received = receive(socket, 1);
     socket.write("x");
-    await heard;
+    await received;
     proxy.reset();
     expect((await error).code).toBe("ECONNRESET");
   });

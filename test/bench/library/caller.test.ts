@@ -74,9 +74,13 @@ function listGroups(caller: number, pids: readonly number[]): string[] {
   });
 }
 
-type End = "SIGINT" | "SIGKILL" | "abort";
+type Termination = "SIGINT" | "SIGKILL" | "abort";
 
-async function expectNothingLeft(spec: ExperimentSpec, end: End, groupCount = 0): Promise<void> {
+async function expectNothingLeft(
+  spec: ExperimentSpec,
+  end: Termination,
+  groupCount = 0,
+): Promise<void> {
   const { child, ended, untilMeasuring } = startCaller(spec);
   await untilMeasuring();
   const started = listDescendants(child.pid!);
@@ -125,7 +129,7 @@ describe.runIf(fs.existsSync("/proc/self/stat"))("cleanup (needs /proc)", () => 
 });
 
 /** Returns `lsm` with a compaction policy that prints when a worker loads it. */
-function createTalkingEngine() {
+function createPrintingEngine() {
   const compaction = path.join(dir, "policy.mjs");
   const code = `
     import { isMainThread } from "node:worker_threads";
@@ -153,7 +157,7 @@ test.each([
       WATCH_REPORT_DEPENDENCIES: "1",
     };
     const { ended } = startCaller(
-      createSpec(target, { engine: createTalkingEngine() }),
+      createSpec(target, { engine: createPrintingEngine() }),
       flags,
       env,
     );

@@ -3,8 +3,8 @@ import { compare, type Result } from "../../../bench/public.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
 function createResult(rates: Readonly<Record<string, readonly number[]>>): Result {
-  const rows = Object.entries(rates).flatMap(([engine, each]) => {
-    return each.map((opsPerSec, i) => makeRow({ engine, run: i + 1, opsPerSec }));
+  const rows = Object.entries(rates).flatMap(([engine, runRates]) => {
+    return runRates.map((opsPerSec, i) => makeRow({ engine, run: i + 1, opsPerSec }));
   });
   return makeResult(rows);
 }

@@ -16,7 +16,7 @@ import {
   run,
   writeReport,
 } from "../../../bench/public.ts";
-import { changedEngine } from "../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../support/changed-engine.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir: string;
@@ -144,7 +144,7 @@ test("a damaged result fails with the same error code as in the CLI", async () =
 });
 
 test("a failed run rejects with an error that holds the rows of all runs", async () => {
-  const engine = changedEngine(
+  const engine = writeEngineVariant(
     dir,
     "dying",
     `{ async open(options) {
@@ -206,7 +206,7 @@ test("changing a spec after the call does not affect its benchmark", async () =>
 });
 
 test("rejects an engine whose file was edited after an earlier call", async () => {
-  const engine = changedEngine(dir, "mine", "{}");
+  const engine = writeEngineVariant(dir, "mine", "{}");
   const spec = { ...IN_PROCESS, engine, claims: "p50 < 100000 s" };
   expect((await run(spec, { dir })).claims).toMatchObject([{ verdict: "holds" }]);
   fs.appendFileSync(engine, "// edited\n");

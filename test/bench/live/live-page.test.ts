@@ -5,7 +5,7 @@ import { LiveExperiment, type LivePage, openLivePage } from "../../../bench/live
 import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
 import { makeRow } from "../../reports/fixture.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
-import { clusterOf, runOf } from "../run/runs.ts";
+import { createClusterSpec, createTestRun } from "../run/runs.ts";
 
 const executable = findChromium();
 const ROW = makeRow();
@@ -21,30 +21,30 @@ afterEach(() => {
  * Opens the page for three runs: one has finished, one is in progress, and the third never starts.
  * Returns its URL.
  */
-async function opened(): Promise<string> {
+async function openTestPage(): Promise<string> {
   const state = new LiveExperiment("quorums", 3);
   page = await openLivePage(state);
   const options = { progress: SILENT } as unknown as Parameters<ExecuteRun>[1];
-  await state.observe(async () => ROW)(runOf(clusterOf(1, 1)), options);
+  await state.observe(async () => ROW)(createTestRun(createClusterSpec(1, 1)), options);
   void state.observe((_, { progress }) => {
     progress.begin("memory x3 r2 w2", true);
     progress.update({ finished: 500, total: 2000, elapsedNs: 1e9, opsPerSec: 480 });
     return new Promise(() => {});
-  })(runOf(clusterOf(2, 2)), options);
+  })(createTestRun(createClusterSpec(2, 2)), options);
   return page.url;
 }
 
 test("state.json has the current run, its progress and the finished rows", async () => {
-  const url = await opened();
-  const said = (await (await fetch(`${url}state.json`)).json()) as Record<string, unknown[]>;
-  expect(said).toMatchObject({
+  const url = await openTestPage();
+  const liveState = (await (await fetch(`${url}state.json`)).json()) as Record<string, unknown[]>;
+  expect(liveState).toMatchObject({
     title: "quorums",
     runs: 3,
     ended: 1,
     current: [{ label: "memory x3 r2 w2", finished: 500, total: 2000, rates: [480] }],
     rows: [{ engine: ROW.engine, opsPerSec: ROW.opsPerSec }],
   });
-  const { ring } = said.current![0] as { ring: { node: string }[] };
+  const { ring } = liveState.current![0] as { ring: { node: string }[] };
   expect(new Set(ring.map(({ node }) => node))).toEqual(new Set(["n1", "n2", "n3"]));
   expect((await fetch(`${url}package.json`)).status).toBe(404);
   expect((await fetch(url, { method: "POST" })).status).toBe(404);
@@ -53,17 +53,17 @@ test("state.json has the current run, its progress and the finished rows", async
 test.skipIf(executable === undefined)(
   "a browser renders the live page (needs chromium)",
   async () => {
-    const url = await opened();
+    const url = await openTestPage();
     const browser = await openChromium(executable!);
     try {
       await browser.context.setOffline(false);
-      const seen = await browser.context.newPage();
-      await seen.goto(url);
-      await seen.locator("#rows tr").waitFor();
-      expect(await seen.locator("#note").textContent()).toBe("1 of 3 runs finished");
-      expect(await seen.locator("#current p").textContent()).toContain("500 of 2,000 operations");
-      expect(await seen.locator("svg.ring path").count()).toBeGreaterThan(10);
-      if (process.env.SHOT !== undefined) await seen.screenshot({ path: process.env.SHOT });
+      const tab = await browser.context.newPage();
+      await tab.goto(url);
+      await tab.locator("#rows tr").waitFor();
+      expect(await tab.locator("#note").textContent()).toBe("1 of 3 runs finished");
+      expect(await tab.locator("#current p").textContent()).toContain("500 of 2,000 operations");
+      expect(await tab.locator("svg.ring path").count()).toBeGreaterThan(10);
+      if (process.env.SHOT !== undefined) await tab.screenshot({ path: process.env.SHOT });
     } finally {
       await browser.close();
     }

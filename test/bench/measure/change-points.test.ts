@@ -11,7 +11,7 @@ import {
   findChangePoints,
 } from "../../../bench/measure/change-points.ts";
 import { Random } from "../../../workloads/random.ts";
-import { normal } from "../methods/gate/noise.ts";
+import { drawBoxMullerNormal } from "../methods/gate/noise.ts";
 
 const OTAVA: ChangePointSettings = {
   windowLength: 50,
@@ -20,9 +20,14 @@ const OTAVA: ChangePointSettings = {
   minSegment: 1,
   likeOtava: true,
 };
-const OURS: ChangePointSettings = { ...OTAVA, minMagnitude: 0.05, minSegment: 3, likeOtava: false };
+const DEFAULT_MODE: ChangePointSettings = {
+  ...OTAVA,
+  minMagnitude: 0.05,
+  minSegment: 3,
+  likeOtava: false,
+};
 
-const level = (value: number, length: number) => Array<number>(length).fill(value);
+const createLevel = (value: number, length: number) => Array<number>(length).fill(value);
 const HALVED = [
   ...[1.02, 0.95, 0.99, 1.0, 1.12, 1.0, 1.01, 0.98, 1.01, 0.96],
   ...[0.5, 0.51, 0.48, 0.48, 0.55, 0.5, 0.49, 0.51, 0.5, 0.49],
@@ -34,13 +39,18 @@ const TWO_STEPS = [
 const LARGE_CHANGE = [1.02, 0.95, 0.99, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
 const SMALL_CHANGE = [2.02, 2.03, 2.01, 2.04, 1.82, 1.85, 1.79, 1.81, 1.8, 1.76, 1.78];
 const FROM_ZERO = [0, 0, 0, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
-const LEVELS = [...level(1, 5), ...level(5, 8), ...level(9, 8), ...level(3, 9)];
+const LEVELS = [
+  ...createLevel(1, 5),
+  ...createLevel(5, 8),
+  ...createLevel(9, 8),
+  ...createLevel(3, 9),
+];
 /** Throughput of TigerBeetle by commit: a spike, a fall, two rises, and a slow drift. */
 const TIGERBEETLE: readonly number[] = JSON.parse(
   fs.readFileSync(path.join(import.meta.dirname, "tigerbeetle.json"), "utf8"),
 );
 
-function indexes(values: readonly number[], settings: ChangePointSettings): number[] {
+function findChangeIndexes(values: readonly number[], settings: ChangePointSettings): number[] {
   return findChangePoints(values, settings).map(({ index }) => index);
 }
 
@@ -55,8 +65,8 @@ describe("both modes match Otava on series with clear changes", () => {
     ["a level of zero", FROM_ZERO, {}, [3, 6]],
     ["levels without any noise", LEVELS, { maxP: 0.05 }, [5, 13, 21]],
   ])("%s", (_, values, settings, expected) => {
-    expect(indexes(values, { ...OTAVA, ...settings })).toEqual(expected);
-    expect(indexes(values, { ...OURS, ...settings })).toEqual(expected);
+    expect(findChangeIndexes(values, { ...OTAVA, ...settings })).toEqual(expected);
+    expect(findChangeIndexes(values, { ...DEFAULT_MODE, ...settings })).toEqual(expected);
   });
 });
 
@@ -72,14 +82,14 @@ describe("Otava-compatible mode matches Otava on a long series", () => {
     [0.00001, 0, [71, 95, 131, 192, 212]],
   ])("p %d, magnitude %d", (maxP, minMagnitude, expected) => {
     const settings = { ...OTAVA, windowLength: 30, maxP, minMagnitude };
-    expect(indexes(TIGERBEETLE, settings)).toEqual(expected);
+    expect(findChangeIndexes(TIGERBEETLE, settings)).toEqual(expected);
   });
 });
 
 describe("the default mode", () => {
   test("computes p with a t-test that uses the sample standard deviation", () => {
     // For the segments [0, 1] and [3, 4], t is -4.2426 with two degrees of freedom.
-    const settings = { ...OURS, maxP: 0.1, minSegment: 2 };
+    const settings = { ...DEFAULT_MODE, maxP: 0.1, minSegment: 2 };
     const [found] = findChangePoints([0, 1, 3, 4], settings);
     expect(found).toMatchObject({ index: 2, meanBefore: 0.5, meanAfter: 3.5 });
     expect(found!.p).toBeCloseTo(0.05131670194948621, 12);
@@ -87,15 +97,16 @@ describe("the default mode", () => {
 
   test("unlike Otava, does not treat one or two trailing outliers as a new level", () => {
     const noise = [1, 1.01, 0.99, 1.02, 0.98, 1.01, 1, 0.99, 1.01, 1];
-    for (const odd of [[2], [2, 2.01]]) {
-      expect(indexes([...noise, ...odd], OTAVA)).toEqual([10]);
-      expect(indexes([...noise, ...odd], OURS)).toEqual([]);
+    for (const outliers of [[2], [2, 2.01]]) {
+      expect(findChangeIndexes([...noise, ...outliers], OTAVA)).toEqual([10]);
+      expect(findChangeIndexes([...noise, ...outliers], DEFAULT_MODE)).toEqual([]);
     }
-    expect(indexes([...noise, 2, 2.01, 1.99], OURS)).toEqual([10]);
+    expect(findChangeIndexes([...noise, 2, 2.01, 1.99], DEFAULT_MODE)).toEqual([10]);
   });
 
   test("finds no change in short or constant series", () => {
-    for (const values of [[], [1], [1, 2], level(7, 60)]) expect(indexes(values, OURS)).toEqual([]);
+    for (const values of [[], [1], [1, 2], createLevel(7, 60)])
+      expect(findChangeIndexes(values, DEFAULT_MODE)).toEqual([]);
   });
 });
 
@@ -105,13 +116,13 @@ describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviati
   function makeSeries(step: number, spikes: readonly number[], factor: number): number[] {
     const random = new Random(3);
     return Array.from({ length: LENGTH }, (_, i) => {
-      const noise = 1 + deviation * normal(() => random.nextDouble());
+      const noise = 1 + deviation * drawBoxMullerNormal(() => random.nextDouble());
       return 100 * (i < STEP_AT ? 1 : step) * noise * (spikes.includes(i) ? factor : 1);
     });
   }
 
   /** A spike at every index, both alone and followed by a second spike. */
-  const PLACES = [...Array(LENGTH).keys()].flatMap((i) => [
+  const SPIKE_POSITIONS = [...Array(LENGTH).keys()].flatMap((i) => [
     [i],
     [i, i + 1],
     [i, i + 2],
@@ -120,7 +131,7 @@ describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviati
 
   test.each([10, 2, 0.4, 0])("of factor %d do not hide or move a step", (factor) => {
     for (const step of [1.25, 0.75]) {
-      for (const spikes of PLACES) {
+      for (const spikes of SPIKE_POSITIONS) {
         let first = STEP_AT;
         while (spikes.includes(first)) first++;
         const points = findChangePoints(makeSeries(step, spikes, factor), CHANGE_POINT_DEFAULTS);
@@ -131,9 +142,9 @@ describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviati
   });
 
   test.each([10, 2, 0.4, 0])("of factor %d are not reported as a change", (factor) => {
-    for (const spikes of PLACES) {
+    for (const spikes of SPIKE_POSITIONS) {
       const values = makeSeries(1, spikes, factor);
-      expect(indexes(values, CHANGE_POINT_DEFAULTS), `spikes at ${spikes}`).toEqual([]);
+      expect(findChangeIndexes(values, CHANGE_POINT_DEFAULTS), `spikes at ${spikes}`).toEqual([]);
     }
   });
 
@@ -145,14 +156,14 @@ describe.each([0, 0.02])("spikes, with noise of standard deviation %d", (deviati
     [[75, 50, 25, 10]],
   ])("an uneven or growing change at the end is not mistaken for spikes: %j", (last) => {
     const values = [...makeSeries(1, [], 1).slice(0, 20), ...last];
-    const [first = Number.NaN] = indexes(values, CHANGE_POINT_DEFAULTS);
+    const [first = Number.NaN] = findChangeIndexes(values, CHANGE_POINT_DEFAULTS);
     expect(first).toBeGreaterThanOrEqual(20);
   });
 
   test("three spikes in a row form a level, unless --min-segment requires more", () => {
     const values = makeSeries(1, [33, 34, 35], 2);
-    expect(indexes(values, CHANGE_POINT_DEFAULTS)).toEqual([33]);
-    expect(indexes(values, { ...CHANGE_POINT_DEFAULTS, minSegment: 4 })).toEqual([]);
+    expect(findChangeIndexes(values, CHANGE_POINT_DEFAULTS)).toEqual([33]);
+    expect(findChangeIndexes(values, { ...CHANGE_POINT_DEFAULTS, minSegment: 4 })).toEqual([]);
   });
 });
 
@@ -160,7 +171,9 @@ test("a new level is found although it is much noisier than the old one", () => 
   const quiet = Array.from({ length: 30 }, (_, i) => 100 + (i % 3));
   const noisy = [300, 250, 380, 270, 330, 220, 360];
   for (let length = 3; length <= noisy.length; length++) {
-    expect(indexes([...quiet, ...noisy.slice(0, length)], CHANGE_POINT_DEFAULTS)).toEqual([30]);
+    expect(findChangeIndexes([...quiet, ...noisy.slice(0, length)], CHANGE_POINT_DEFAULTS)).toEqual(
+      [30],
+    );
   }
 });
 
@@ -177,12 +190,12 @@ test("a value between two levels may belong to either", () => {
 test("at least 95 % of detected changes lie within their estimated range", () => {
   const settings = { windowLength: 50, maxP: 0.0001, minMagnitude: 0.05, minSegment: 3 };
   const random = new Random(1);
-  const level = (mean: number, length: number) =>
-    Array.from({ length }, () => mean + 0.05 * normal(() => random.nextDouble()));
+  const createLevel = (mean: number, length: number) =>
+    Array.from({ length }, () => mean + 0.05 * drawBoxMullerNormal(() => random.nextDouble()));
   const widths: number[] = [];
   let missed = 0;
   for (let i = 0; i < 300; i++) {
-    const values = [...level(1, 25), ...level(1.1, 15)];
+    const values = [...createLevel(1, 25), ...createLevel(1.1, 15)];
     const found = findChangePoints(values, { ...settings, likeOtava: false });
     if (found.length !== 1) continue;
     const [first, last] = estimateChangeRange(values, found[0]!.index);

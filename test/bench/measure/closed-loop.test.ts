@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { ClosedLoop } from "../../../bench/measure/closed-loop.ts";
 import { Recorder } from "../../../bench/measure/recorder.ts";
 import { Outcome } from "../../../bench/measure/target.ts";
-import { type Behaviour, countingClients, FakeTarget } from "../fake-target.ts";
+import { type Behaviour, createCountingClients, FakeTarget } from "../fake-target.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 function setUp(clientCount: number, quota: number, behaviour: (time: VirtualTime) => Behaviour) {
@@ -14,7 +14,7 @@ function setUp(clientCount: number, quota: number, behaviour: (time: VirtualTime
     startNs: 0,
     notFoundFails: true,
   });
-  const clients = countingClients(clientCount);
+  const clients = createCountingClients(clientCount);
   const quotas = clients.map(() => quota);
   const loop = new ClosedLoop({ clock: time, timer: time, target, recorder, clients, quotas });
   return { time, target, recorder, clients, loop };
@@ -98,11 +98,11 @@ describe("closed loop", () => {
   });
 
   test("responses that arrive at the same moment are gathered into one round", async () => {
-    const before: number[] = [];
+    const outstandingAtSend: number[] = [];
     const { time, loop } = setUp(4, 20, (clock) => {
       let outstanding = 0;
       return () => {
-        before.push(outstanding++);
+        outstandingAtSend.push(outstanding++);
         // Each operation has its own promise, and all resolve at the next multiple of 10 ms, long
         // after the loop's time slice has ended.
         const atNs = 1e7 * (1 + Math.floor(clock.currentNs / 1e7));
@@ -112,7 +112,7 @@ describe("closed loop", () => {
       };
     });
     await time.runUntil(loop.run());
-    expect(before).toEqual(new Array(20).fill([0, 1, 2, 3]).flat());
+    expect(outstandingAtSend).toEqual(new Array(20).fill([0, 1, 2, 3]).flat());
   });
 
   test("a rejected promise counts as an error for each of its clients", async () => {
@@ -125,7 +125,7 @@ describe("closed loop", () => {
     const { errors, perOperation } = recorder.finish(time.now());
     expect(errors).toBe(6);
     expect(target.failures).toHaveLength(6);
-    expect(perOperation.map((each) => each.operation)).toEqual(["READ", "READ-FAILED"]);
+    expect(perOperation.map((entry) => entry.operation)).toEqual(["READ", "READ-FAILED"]);
     expect(perOperation[0]!.returns).toEqual({ ERROR: 6 });
   });
 

@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
 import { CostMeter } from "../../../bench/measure/costs.ts";
 import { hasProc } from "../../skips/skips.ts";
-import { FakeAccounts } from "./accounts.ts";
+import { FakeProcessCounters } from "./fake-process-counters.ts";
 
 test("costs are the counters' increases since the start, and the peak memory", () => {
-  const accounts = new FakeAccounts();
-  accounts.cpu = { user: 1000, system: 500 };
-  accounts.memory = { anon: 100, file: 10, shmem: 0 };
-  accounts.device = { read: 4096, written: 8192, cancelled: 4096 };
-  const meter = new CostMeter(accounts);
-  accounts.memory = { anon: 300, file: 20, shmem: 5 };
+  const counters = new FakeProcessCounters();
+  counters.cpu = { user: 1000, system: 500 };
+  counters.memory = { anon: 100, file: 10, shmem: 0 };
+  counters.device = { read: 4096, written: 8192, cancelled: 4096 };
+  const meter = new CostMeter(counters);
+  counters.memory = { anon: 300, file: 20, shmem: 5 };
   meter.sample();
-  accounts.cpu = { user: 4000, system: 700 };
-  accounts.memory = { anon: 200, file: 40, shmem: 1 };
-  accounts.device = { read: 12288, written: 50_000, cancelled: 14_096 };
+  counters.cpu = { user: 4000, system: 700 };
+  counters.memory = { anon: 200, file: 40, shmem: 1 };
+  counters.device = { read: 12288, written: 50_000, cancelled: 14_096 };
   expect(meter.end()).toEqual({
     cpuNs: 3_200_000,
     peakAnonymousBytes: 300 * 1024,
@@ -25,29 +25,29 @@ test("costs are the counters' increases since the start, and the peak memory", (
 });
 
 test("deleting previously written data counts as zero bytes written, never fewer", () => {
-  const accounts = new FakeAccounts();
-  accounts.device = { read: 0, written: 50_000, cancelled: 0 };
-  const meter = new CostMeter(accounts);
-  accounts.device = { read: 0, written: 54_096, cancelled: 50_000 };
+  const counters = new FakeProcessCounters();
+  counters.device = { read: 0, written: 50_000, cancelled: 0 };
+  const meter = new CostMeter(counters);
+  counters.device = { read: 0, written: 54_096, cancelled: 50_000 };
   expect(meter.end().deviceBytesWritten).toBe(0);
 });
 
 test("a partly written multi-page block counts only the bytes actually written", () => {
-  const accounts = new FakeAccounts();
-  accounts.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
-  const meter = new CostMeter(accounts);
-  accounts.device = { read: 0, written: 500_000, cancelled: 0, passed: 4096 };
+  const counters = new FakeProcessCounters();
+  counters.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
+  const meter = new CostMeter(counters);
+  counters.device = { read: 0, written: 500_000, cancelled: 0, passed: 4096 };
   expect(meter.end().deviceBytesWritten).toBe(4096);
 });
 
 test("metrics that the system does not provide are omitted", () => {
-  const accounts = new FakeAccounts();
-  accounts.absent.push("/proc/self/io");
-  accounts.memory = { anon: 1, file: 2, shmem: 3 };
+  const counters = new FakeProcessCounters();
+  counters.absent.push("/proc/self/io");
+  counters.memory = { anon: 1, file: 2, shmem: 3 };
   const memory = { peakAnonymousBytes: 1024, peakSharedBytes: 5 * 1024 };
-  expect(new CostMeter(accounts).end()).toEqual({ cpuNs: 0, ...memory });
-  accounts.absent.push("/proc/self/status");
-  expect(new CostMeter(accounts).end()).toEqual({ cpuNs: 0 });
+  expect(new CostMeter(counters).end()).toEqual({ cpuNs: 0, ...memory });
+  counters.absent.push("/proc/self/status");
+  expect(new CostMeter(counters).end()).toEqual({ cpuNs: 0 });
 });
 
 test("measures the costs of the real process", () => {

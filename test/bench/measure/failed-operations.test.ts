@@ -18,7 +18,7 @@ import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const SEED = 11;
-const ANSWER_NS = 50_000;
+const RESPONSE_NS = 50_000;
 const CLOSED: LoadModel = { kind: "closed" };
 const OPEN: LoadModel = {
   kind: "open",
@@ -31,8 +31,8 @@ const OPEN: LoadModel = {
  * Runs reads of which the fraction `failing` fails after `failNs`. The remaining reads take
  * RESPONSE_NS, and a third of them find no record.
  */
-async function measured(given: { offer: LoadModel; failing: number; failNs: number }) {
-  const { offer, failing, failNs } = given;
+async function measureReads(scenario: { offer: LoadModel; failing: number; failNs: number }) {
+  const { offer, failing, failNs } = scenario;
   const random = new Random(SEED);
   const time = new VirtualTime();
   let isLoaded = false;
@@ -41,7 +41,7 @@ async function measured(given: { offer: LoadModel; failing: number; failNs: numb
     before: () => {
       if (!isLoaded) return;
       const isFailing = random.nextDouble() < failing;
-      time.spend(isFailing ? failNs : ANSWER_NS);
+      time.spend(isFailing ? failNs : RESPONSE_NS);
       if (isFailing) throw new EngineError("ENGINE_IO", "away");
     },
   });
@@ -62,22 +62,22 @@ async function measured(given: { offer: LoadModel; failing: number; failNs: numb
     clock: time,
     timer: time,
     signal: new AbortController().signal,
-    onProgress: (each) => progress.push(each),
+    onProgress: (update) => progress.push(update),
   };
   await time.runUntil(runPhase(options));
   for (const key of [...map.data.keys()].filter((_, i) => i % 3 === 0)) map.data.delete(key);
   isLoaded = true;
   progress.length = 0;
   const outcome = await time.runUntil(runPhase({ ...options, phase: "run", offer }));
-  return { outcome, row: rowOf(outcome, map), progress, map };
+  return { outcome, row: buildRow(outcome, map), progress, map };
 }
 
-function rowOf(outcome: RunOutcome, map: MapEngine): Row {
+function buildRow(outcome: RunOutcome, map: MapEngine): Row {
   const module = { name: "map", version: () => "1" };
   const sizes = { records: 300, concurrency: 1, valueBytes: 1000, cacheBytes: 0 };
   const engine = { supports: map.supports, stats: () => ({}) };
-  const facts = { module, engine, benchmark: "reads", run: 1, durability: "os" as const };
-  return makeRow({ ...facts, ...sizes, notes: [] }, outcome);
+  const metadata = { module, engine, benchmark: "reads", run: 1, durability: "os" as const };
+  return makeRow({ ...metadata, ...sizes, notes: [] }, outcome);
 }
 
 describe.each([
@@ -88,7 +88,7 @@ describe.each([
     ["closed loop", CLOSED],
     ["open loop", OPEN],
   ])(`only successes count in %s (seed ${SEED})`, async (_loop, offer) => {
-    const { outcome, row, progress } = await measured({ offer, failing: 0.5, failNs });
+    const { outcome, row, progress } = await measureReads({ offer, failing: 0.5, failNs });
     const { operations, errors, succeeded, elapsedNs, latencyNs, intervals } = row;
     expect(operations).toBe(6000);
     expect(errors).toBeGreaterThan(2500);
@@ -105,15 +105,15 @@ describe.each([
     expect(all!.totalCount).toBe(succeeded);
     expect(latencyNs).toEqual(all!.summary());
     if (offer.kind === "closed") {
-      expect(latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
-      for (const { latencyNs } of intervals) expect(latencyNs!.p50 / ANSWER_NS).toBeCloseTo(1, 1);
+      expect(latencyNs!.p50 / RESPONSE_NS).toBeCloseTo(1, 1);
+      for (const { latencyNs } of intervals) expect(latencyNs!.p50 / RESPONSE_NS).toBeCloseTo(1, 1);
     }
 
     // In a closed loop, availability is the fraction of the client's time spent on successful
     // operations.
-    const answeredNs = succeeded! * ANSWER_NS;
-    const share = answeredNs / (answeredNs + errors * failNs);
-    const expected = offer.kind === "open" ? succeeded! / operations : share;
+    const succeededNs = succeeded! * RESPONSE_NS;
+    const succeededFraction = succeededNs / (succeededNs + errors * failNs);
+    const expected = offer.kind === "open" ? succeeded! / operations : succeededFraction;
     expect(computeAvailability(outcome)).toBeCloseTo(expected, 2);
 
     const last = progress.at(-1)!;
@@ -126,12 +126,12 @@ describe.each([
 });
 
 test("with several generators, only successes count, per generator and in total", async () => {
-  const given = { offer: CLOSED, failing: 0.5, failNs: 100 };
-  const { outcome, map } = await measured(given);
+  const scenario = { offer: CLOSED, failing: 0.5, failNs: 100 };
+  const { outcome, map } = await measureReads(scenario);
   const { latencies, ...rest } = outcome;
   const part = { outcome: rest, latencies: encodeBase64(latencies!), busy: 1, isElsewhere: true };
   const merged = mergeGenerators([part, part], { clients: 2, operations: 12_000 });
-  const row = rowOf(merged, map);
+  const row = buildRow(merged, map);
   expect(row.succeeded).toBe(2 * (outcome.operations - outcome.errors));
   expect(row.opsPerSec).toBeCloseTo((row.succeeded! * 1e9) / outcome.elapsedNs, 3);
   expect(merged.generators![0]!.opsPerSec).toBeCloseTo(row.opsPerSec / 2, 3);
@@ -139,7 +139,7 @@ test("with several generators, only successes count, per generator and in total"
 });
 
 test("when all operations fail, throughput is zero and there is no latency", async () => {
-  const { row, outcome } = await measured({ offer: CLOSED, failing: 1, failNs: 100 });
+  const { row, outcome } = await measureReads({ offer: CLOSED, failing: 1, failNs: 100 });
   expect(computeAvailability(outcome)).toBe(0);
   expect(row).toMatchObject({ operations: 6000, errors: 6000, succeeded: 0, opsPerSec: 0 });
   expect(row).not.toHaveProperty("latencyNs");

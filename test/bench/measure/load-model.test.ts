@@ -32,10 +32,10 @@ describe("arrivals", () => {
 describe("a rate that changes", () => {
   const ramp = { toPerSec: 3000, overMs: 10_000 };
   /** Counts the operations that are due in each second. */
-  const perSecond = (offer: Partial<OpenLoadModel>, seconds: number) => {
+  const countPerSecond = (loadModel: Partial<OpenLoadModel>, seconds: number) => {
     const open = { kind: "open", arrivals: "constant", schedule: "shared" } as const;
     const options = { startNs: 5e9, quotas: [Number.POSITIVE_INFINITY], seed: 1 };
-    const dispatch = createDispatch({ ...open, ratePerSec: 1000, ...offer }, options);
+    const dispatch = createDispatch({ ...open, ratePerSec: 1000, ...loadModel }, options);
     const counts = new Array<number>(seconds).fill(0);
     for (;;) {
       const second = Math.floor((dispatch.dueNs() - 5e9) / 1e9 + 1e-9);
@@ -46,24 +46,24 @@ describe("a rate that changes", () => {
   };
 
   test("rises linearly, and then stays constant", () => {
-    const counts = perSecond({ change: ramp }, 13);
+    const counts = countPerSecond({ change: ramp }, 13);
     counts.forEach((count, second) => {
       expect(Math.abs(count - Math.min(3000, 1100 + 200 * second))).toBeLessThanOrEqual(1);
     });
   });
 
   test("can also fall, or rise in steps", () => {
-    const falling = perSecond({ ratePerSec: 3000, change: { ...ramp, toPerSec: 1000 } }, 12);
+    const falling = countPerSecond({ ratePerSec: 3000, change: { ...ramp, toPerSec: 1000 } }, 12);
     falling.forEach((count, second) => {
       expect(Math.abs(count - Math.max(1000, 2900 - 200 * second))).toBeLessThanOrEqual(1);
     });
-    expect(perSecond({ change: { ...ramp, steps: 5 } }, 12)).toEqual([
+    expect(countPerSecond({ change: { ...ramp, steps: 5 } }, 12)).toEqual([
       ...[1000, 1000, 1500, 1500, 2000, 2000, 2500, 2500, 3000, 3000, 3000, 3000],
     ]);
   });
 
   test("is followed by Poisson arrivals", () => {
-    const counts = perSecond({ arrivals: "poisson", change: ramp }, 12);
+    const counts = countPerSecond({ arrivals: "poisson", change: ramp }, 12);
     counts.forEach((count, second) => {
       const expected = Math.min(3000, 1100 + 200 * second);
       expect(Math.abs(count - expected)).toBeLessThan(5 * Math.sqrt(expected));

@@ -11,7 +11,7 @@ import { Slicer } from "../../../bench/run/worker/slicer.ts";
 import { waitForFirstLine } from "../../../bench/stores/process-cluster.ts";
 import { openEngine } from "../../../engines/public.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { inTempDir, seeded } from "../../engines/support/stores.ts";
+import { createXorshift, inTempDir } from "../../engines/support/stores.ts";
 import { hasProc } from "../../skips/skips.ts";
 
 /** Only Linux reports how many bytes a process writes. */
@@ -20,7 +20,7 @@ const SEED = 7;
 
 procTest("mapped and written bytes count once, across truncations (needs /proc)", async () => {
   await inTempDir(async (dir) => {
-    const random = seeded(SEED);
+    const random = createXorshift(SEED);
     const file = nodeFileSystem.openSync(path.join(dir, "log"), "create");
     file.expectAppends!(true);
     const buffer = new Uint8Array(10_000);

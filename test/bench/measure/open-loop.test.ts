@@ -8,7 +8,7 @@ import {
   SharedQueue,
 } from "../../../bench/measure/schedule.ts";
 import { Outcome } from "../../../bench/measure/target.ts";
-import { type Behaviour, countingClients, FakeTarget } from "../fake-target.ts";
+import { type Behaviour, createCountingClients, FakeTarget } from "../fake-target.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
 const BASE_NS = 50_000;
@@ -16,23 +16,23 @@ const BASE_NS = 50_000;
  * The cost of one clock reading. It is high because the loop spins on the clock, and cheaper
  * readings would slow the test.
  */
-const READING_NS = 500;
+const CLOCK_READ_NS = 500;
 
-function newRecorder(): Recorder {
+function createRecorder(): Recorder {
   return new Recorder({ latency: true, openLoop: true, startNs: 0, notFoundFails: true });
 }
 
 function setUp(dispatch: Dispatch, clientCount: number, behaviour: (t: VirtualTime) => Behaviour) {
-  const time = new VirtualTime(READING_NS);
+  const time = new VirtualTime(CLOCK_READ_NS);
   const target = new FakeTarget(behaviour(time));
-  const recorder = newRecorder();
-  const clients = countingClients(clientCount);
+  const recorder = createRecorder();
+  const clients = createCountingClients(clientCount);
   const loop = new OpenLoop({ clock: time, timer: time, target, recorder, clients, dispatch });
   return { time, recorder, loop };
 }
 
 /** Creates a store that responds after BASE_NS, but not while it is stalled. */
-function stalling(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
+function createStallingStore(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
   return () => {
     const nowNs = time.currentNs;
     const stalled = nowNs >= fromNs && nowNs < toNs;
@@ -41,7 +41,7 @@ function stalling(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
 }
 
 /** Creates a store that blocks the thread for BASE_NS, after waiting for the end of any stall. */
-function stallingInThread(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
+function createBlockingStore(time: VirtualTime, fromNs: number, toNs: number): Behaviour {
   return () => {
     const nowNs = time.currentNs;
     time.spend(nowNs >= fromNs && nowNs < toNs ? toNs - nowNs : 0);
@@ -57,8 +57,8 @@ describe("coordinated omission: a stall of 1.4 s in 30 s at 2000/s", () => {
   const p99S = stallS * (1 - (0.01 * windowS) / stallS);
 
   for (const [name, store] of [
-    ["that responds with promises", stalling],
-    ["that blocks the thread", stallingInThread],
+    ["that responds with promises", createStallingStore],
+    ["that blocks the thread", createBlockingStore],
   ] as const) {
     test(`in a store ${name}, affects response time but not service time`, async () => {
       const queue = new SharedQueue(new ConstantArrivals(0, rate), 8, rate * windowS);
@@ -82,7 +82,7 @@ describe("coordinated omission: a stall of 1.4 s in 30 s at 2000/s", () => {
 describe("open loop", () => {
   test("without a stall, response time is close to service time", async () => {
     const queue = new SharedQueue(new ConstantArrivals(0, 1000), 4, 5000);
-    const { time, recorder, loop } = setUp(queue, 4, (t) => stalling(t, 0, 0));
+    const { time, recorder, loop } = setUp(queue, 4, (t) => createStallingStore(t, 0, 0));
     await time.runUntil(loop.run());
     const { perOperation, elapsedNs } = recorder.finish(time.now());
     expect(elapsedNs).toBeGreaterThan(4.999e9);
@@ -97,8 +97,8 @@ describe("open loop", () => {
     "detects a generator that cannot sustain the rate, however busy its clients%s",
     async (_, sleeps) => {
       const queue = new SharedQueue(new ConstantArrivals(0, 1e6), 1, 100_000);
-      const time = new VirtualTime(READING_NS);
-      const recorder = newRecorder();
+      const time = new VirtualTime(CLOCK_READ_NS);
+      const recorder = createRecorder();
       const slowGenerator = {
         next(): void {
           time.spend(3000);
@@ -126,8 +126,8 @@ describe("open loop", () => {
   );
 
   test("a timer that fires late counts as generator lateness", async () => {
-    const time = new VirtualTime(READING_NS);
-    const recorder = newRecorder();
+    const time = new VirtualTime(CLOCK_READ_NS);
+    const recorder = createRecorder();
     const target = new FakeTarget(() => {
       time.spend(1000);
       return Outcome.ok;
@@ -138,7 +138,7 @@ describe("open loop", () => {
       after: (delayNs: number, callback: () => void) => time.after(delayNs + 3e6, callback),
     };
     const dispatch = new SharedQueue(new ConstantArrivals(0, 100), 4, 500);
-    const clients = countingClients(4);
+    const clients = createCountingClients(4);
     const loop = new OpenLoop({
       clock: time,
       timer: lateTimer,
@@ -153,30 +153,30 @@ describe("open loop", () => {
   });
 
   test("with a remote target, sleeps and then sends all due operations together", async () => {
-    const time = new VirtualTime(READING_NS);
+    const time = new VirtualTime(CLOCK_READ_NS);
     const sentNs: number[] = [];
     const target = new FakeTarget(() => {
       sentNs.push(time.currentNs);
       return time.promiseAt(time.currentNs + BASE_NS, undefined);
     });
     target.isElsewhere = true;
-    let turns = 0;
+    let ticks = 0;
     const timer = {
       microtask: (callback: () => void) => time.microtask(callback),
       nextTurn: (callback: () => void) => {
-        turns++;
+        ticks++;
         time.nextTurn(callback);
       },
       after: (delayNs: number, callback: () => void) =>
         time.after(Math.max(1e6, delayNs), callback),
     };
-    const recorder = newRecorder();
-    const clients = countingClients(64);
+    const recorder = createRecorder();
+    const clients = createCountingClients(64);
     const dispatch = new SharedQueue(new ConstantArrivals(0, 10_000), 64, 5000);
     const loop = new OpenLoop({ clock: time, timer, target, recorder, clients, dispatch });
     await time.runUntil(loop.run());
     expect(sentNs).toHaveLength(5000);
-    expect(turns).toBe(0);
+    expect(ticks).toBe(0);
     const bundles = sentNs.filter((at, i) => at - (sentNs[i - 1] ?? 0) > 1e5).length;
     expect(bundles).toBeLessThan(1100);
     // Response time starts when the operation was due, so it includes the timer's delay.
@@ -221,8 +221,8 @@ describe("open loop", () => {
 
 describe("ClientSchedules", () => {
   test("takes the earliest due operation first, whatever the order of release", () => {
-    const starts = [5, 3, 9, 1, 7, 2, 8, 4, 6, 0];
-    const schedules = new ClientSchedules(starts, 1e8, new Array(10).fill(3));
+    const startTimesNs = [5, 3, 9, 1, 7, 2, 8, 4, 6, 0];
+    const schedules = new ClientSchedules(startTimesNs, 1e8, new Array(10).fill(3));
     const taken: number[] = [];
     while (schedules.dueNs() < Number.POSITIVE_INFINITY) {
       taken.push(schedules.dueNs());

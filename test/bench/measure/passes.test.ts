@@ -17,7 +17,11 @@ import { VirtualTime } from "../virtual-time.ts";
 const BATCH_NS = 50_000;
 
 /** Creates an engine that takes BATCH_NS per batch, and records the batch sizes and keys. */
-function batchEngine(time: VirtualTime, promises: boolean, failAt = Number.POSITIVE_INFINITY) {
+function createBatchEngine(
+  time: VirtualTime,
+  promises: boolean,
+  failAt = Number.POSITIVE_INFINITY,
+) {
   const sizes: number[] = [];
   const keys = new Set<string>();
   const batch = (batch: Batch): MaybePromise<void> => {
@@ -33,7 +37,7 @@ function batchEngine(time: VirtualTime, promises: boolean, failAt = Number.POSIT
   return { sizes, keys, engine: { batch, stats: () => ({}) } as unknown as Engine };
 }
 
-function commonOf(time: VirtualTime, engine: Engine, expected: number) {
+function createPassOptions(time: VirtualTime, engine: Engine, expected: number) {
   const signal = new AbortController().signal;
   return { engine, clock: time, timer: time, signal, latency: true, expected };
 }
@@ -47,9 +51,9 @@ describe("batches", () => {
     "writes every key once, with a short last batch (promises: %s)",
     async (promises) => {
       const time = new VirtualTime();
-      const { sizes, keys, engine } = batchEngine(time, promises);
+      const { sizes, keys, engine } = createBatchEngine(time, promises);
       const fill = { workload: createWorkload("fillbatch", 2500), clients: 1, batchSize: 1000 };
-      const run = runBatchPass({ ...commonOf(time, engine, 2500), ...fill });
+      const run = runBatchPass({ ...createPassOptions(time, engine, 2500), ...fill });
       const outcome = await time.runUntil(run);
       expect(sizes).toEqual([1000, 1000, 500]);
       expect(keys.size).toBe(2500);
@@ -63,9 +67,9 @@ describe("batches", () => {
 
   test("several clients share the puts, each with one batch in flight", async () => {
     const time = new VirtualTime();
-    const { sizes, keys, engine } = batchEngine(time, true);
+    const { sizes, keys, engine } = createBatchEngine(time, true);
     const fill = { workload: createWorkload("fillbatch", 4000), clients: 4, batchSize: 500 };
-    const run = runBatchPass({ ...commonOf(time, engine, 4000), ...fill });
+    const run = runBatchPass({ ...createPassOptions(time, engine, 4000), ...fill });
     const outcome = await time.runUntil(run);
     expect(sizes).toEqual(new Array(8).fill(500));
     expect(keys.size).toBe(4000);
@@ -76,17 +80,17 @@ describe("batches", () => {
 
   test("a batch that fails ends the run with its error", async () => {
     const time = new VirtualTime();
-    const { engine } = batchEngine(time, false, 1);
+    const { engine } = createBatchEngine(time, false, 1);
     const fill = { workload: createWorkload("fillbatch", 3000), clients: 2, batchSize: 1000 };
-    const run = runBatchPass({ ...commonOf(time, engine, 3000), ...fill });
+    const run = runBatchPass({ ...createPassOptions(time, engine, 3000), ...fill });
     await expect(time.runUntil(run)).rejects.toMatchObject({ code: "ENGINE_NO_SPACE" });
   });
 
   test("a time limit ends the pass, and the outcome records the planned count", async () => {
     const time = new VirtualTime();
-    const { engine } = batchEngine(time, false);
+    const { engine } = createBatchEngine(time, false);
     const fill = { workload: createWorkload("fillbatch", 1_000_000), clients: 1, batchSize: 100 };
-    const common = { ...commonOf(time, engine, 1_000_000), maxSeconds: 0.2 };
+    const common = { ...createPassOptions(time, engine, 1_000_000), maxSeconds: 0.2 };
     const outcome = await time.runUntil(runBatchPass({ ...common, ...fill }));
     expect(outcome.cutShortOf).toBe(1_000_000);
     expect(outcome.partial).toBe(false);
@@ -99,12 +103,12 @@ describe("batches", () => {
 describe("a scan pass", () => {
   const chunk = { count: 10, key: () => new Uint8Array(1), value: () => new Uint8Array(1) };
 
-  function scanEngine(time: VirtualTime, chunks: number) {
+  function createScanEngine(time: VirtualTime, chunks: number) {
     let closed = 0;
-    let left = chunks;
+    let remainingChunks = chunks;
     const next = () => {
       time.spend(20_000);
-      return left-- > 0 ? chunk : undefined;
+      return remainingChunks-- > 0 ? chunk : undefined;
     };
     const scan = () => ({ next, close: () => void closed++ });
     return { engine: { scan } as unknown as Engine, closed: () => closed };
@@ -112,8 +116,8 @@ describe("a scan pass", () => {
 
   test("ends after the last record, and closes its cursor", async () => {
     const time = new VirtualTime();
-    const { engine, closed } = scanEngine(time, 30);
-    const pass = { ...commonOf(time, engine, 300), reverse: false, limit: 300 };
+    const { engine, closed } = createScanEngine(time, 30);
+    const pass = { ...createPassOptions(time, engine, 300), reverse: false, limit: 300 };
     const outcome = await time.runUntil(runScanPass(pass));
     expect(outcome.operations).toBe(300);
     expect(outcome.partial).toBe(false);
@@ -122,10 +126,10 @@ describe("a scan pass", () => {
 
   test("yields a partial outcome when aborted, and closes its cursor", async () => {
     const time = new VirtualTime();
-    const { engine, closed } = scanEngine(time, 1e9);
+    const { engine, closed } = createScanEngine(time, 1e9);
     const controller = new AbortController();
     time.at(0.3e9, () => controller.abort());
-    const common = { ...commonOf(time, engine, 1e10), signal: controller.signal };
+    const common = { ...createPassOptions(time, engine, 1e10), signal: controller.signal };
     const outcome = await time.runUntil(runScanPass({ ...common, reverse: true, limit: 1e10 }));
     expect(outcome.partial).toBe(true);
     expect(outcome.operations).toBeGreaterThan(1000);
@@ -151,14 +155,14 @@ test("a compaction counts as one operation, and reports progress while it runs",
 describe("reads with a concurrent writer", () => {
   function setUp(promises: boolean, costNs: number) {
     const time = new VirtualTime();
-    const did = { get: 0, put: 0, scan: 0 };
-    const before = (what: "get" | "put" | "scan") => {
-      did[what]++;
+    const callCounts = { get: 0, put: 0, scan: 0 };
+    const before = (operation: "get" | "put" | "scan") => {
+      callCounts[operation]++;
       time.spend(costNs);
     };
     const map = new MapEngine({ promises, before });
     const readers = {
-      ...commonOf(time, map.asEngine(), 5000),
+      ...createPassOptions(time, map.asEngine(), 5000),
       workload: createWorkload("readwhilewriting", 500),
       phase: "run" as const,
       offer: { kind: "closed" as const },
@@ -167,30 +171,30 @@ describe("reads with a concurrent writer", () => {
       warmupOperations: 0,
       notFoundFails: false,
     };
-    return { time, did, readers, writer: createWorkload("overwrite", 500) };
+    return { time, did: callCounts, readers, writer: createWorkload("overwrite", 500) };
   }
 
   test.each([false, true])("only the reads are counted (promises: %s)", async (promises) => {
-    const { time, did, readers, writer } = setUp(promises, 5000);
+    const { time, did: callCounts, readers, writer } = setUp(promises, 5000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, undefined));
-    expect(did.get).toBe(5000);
+    expect(callCounts.get).toBe(5000);
     expect(outcome.operations).toBe(5000);
     expect(outcome.perOperation.map(({ operation }) => operation)).toEqual(["READ"]);
     const [, count] = /overwrote ([\d,]+) keys/.exec(outcome.notes.join())!;
-    expect(Number(count!.replaceAll(",", ""))).toBe(did.put);
+    expect(Number(count!.replaceAll(",", ""))).toBe(callCounts.put);
     // On a synchronous store, the reader and the writer each get half of the time.
     if (!promises) {
-      expect(did.put).toBeGreaterThan(4000);
-      expect(did.put).toBeLessThan(6000);
+      expect(callCounts.put).toBeGreaterThan(4000);
+      expect(callCounts.put).toBeLessThan(6000);
     }
   });
 
   test("the writer keeps to its rate limit", async () => {
-    const { time, did, readers, writer } = setUp(false, 20_000);
+    const { time, did: callCounts, readers, writer } = setUp(false, 20_000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, 1000));
     const expected = (outcome.elapsedNs / 1e9) * 1000;
-    expect(did.put / expected).toBeGreaterThan(0.8);
-    expect(did.put / expected).toBeLessThan(1.2);
+    expect(callCounts.put / expected).toBeGreaterThan(0.8);
+    expect(callCounts.put / expected).toBeLessThan(1.2);
     expect(outcome.notes.join()).toContain("limited to 1000/s");
   });
 
@@ -199,9 +203,9 @@ describe("reads with a concurrent writer", () => {
     let gets = 0;
     const map = new MapEngine({
       promises: false,
-      before: (what) => {
+      before: (operation) => {
         time.spend(1000);
-        if (what === "put") throw new EngineError("ENGINE_CLOSED", "closed");
+        if (operation === "put") throw new EngineError("ENGINE_CLOSED", "closed");
         gets++;
       },
     });

@@ -16,29 +16,29 @@ const PAUSE_NS = 30e9;
  * Creates an engine that takes STEP_NS per request, and counts the requests that were sent and that
  * are in flight.
  */
-function noted(time: VirtualTime, waits: boolean) {
-  const state = { underWay: 0, sent: 0 };
-  const answer = <T>(value: T): T | Promise<T> => {
+function createCountingEngine(time: VirtualTime, isAsync: boolean) {
+  const state = { inFlight: 0, sent: 0 };
+  const respond = <T>(value: T): T | Promise<T> => {
     state.sent++;
-    if (!waits) {
+    if (!isAsync) {
       time.spend(STEP_NS);
       return value;
     }
-    state.underWay++;
-    return time.promiseAt(time.currentNs + STEP_NS, value).finally(() => state.underWay--);
+    state.inFlight++;
+    return time.promiseAt(time.currentNs + STEP_NS, value).finally(() => state.inFlight--);
   };
   const value = new Uint8Array(10);
   const engine = {
     supports: { persistent: true },
     stats: () => ({}),
-    get: () => answer(value),
-    put: () => answer(undefined),
-    batch: (_: Batch) => answer(undefined),
+    get: () => respond(value),
+    put: () => respond(undefined),
+    batch: (_: Batch) => respond(undefined),
   };
   return { state, engine: engine as unknown as Engine };
 }
 
-type Start = (
+type StartMeasurement = (
   common: Pick<RunOptions, "engine" | "clock" | "timer" | "signal">,
 ) => Promise<RunOutcome>;
 
@@ -53,7 +53,7 @@ const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
   latency: true,
   notFoundFails: false,
 };
-const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
+const MEASUREMENTS: readonly (readonly [string, boolean, StartMeasurement])[] = [
   [
     "a closed loop with synchronous responses",
     false,
@@ -88,10 +88,10 @@ const MEASUREMENTS: readonly (readonly [string, boolean, Start])[] = [
   ],
 ];
 
-describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
+describe.each(MEASUREMENTS)("%s", (_, isAsync, start) => {
   async function run(pauses: number): Promise<RunOutcome> {
     const time = new VirtualTime();
-    const { state, engine } = noted(time, waits);
+    const { state, engine } = createCountingEngine(time, isAsync);
     const pausable = new PausableTime(time, time);
     const { signal } = new AbortController();
     const outcome = start({ engine, clock: pausable, timer: pausable, signal });
@@ -99,7 +99,7 @@ describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
       await time.runUntil(time.promiseAt(time.currentNs + 5e6, undefined));
       await time.runUntil(pausable.pause());
       const { sent } = state;
-      expect(state.underWay, "requests in flight during a pause").toBe(0);
+      expect(state.inFlight, "requests in flight during a pause").toBe(0);
       await time.runUntil(time.promiseAt(time.currentNs + PAUSE_NS, undefined));
       expect(state.sent, "requests sent during a pause").toBe(sent);
       expect(sent).toBeGreaterThan(0);
@@ -109,11 +109,11 @@ describe.each(MEASUREMENTS)("%s", (_, waits, start) => {
   }
 
   test("yields the same metrics with and without pauses", async () => {
-    const [whole, paused] = [await run(0), await run(3)];
-    expect(paused.operations).toBe(whole.operations);
-    expect(paused.elapsedNs / whole.elapsedNs).toBeCloseTo(1, 1);
+    const [unpaused, paused] = [await run(0), await run(3)];
+    expect(paused.operations).toBe(unpaused.operations);
+    expect(paused.elapsedNs / unpaused.elapsedNs).toBeCloseTo(1, 1);
     // An operation that falls due while the last requests drain is delayed by their remaining time.
-    expect(paused.latencyNs!.max - whole.latencyNs!.max).toBeLessThan(2 * STEP_NS);
+    expect(paused.latencyNs!.max - unpaused.latencyNs!.max).toBeLessThan(2 * STEP_NS);
   });
 });
 
@@ -125,10 +125,10 @@ describe("a pause that is still waiting", () => {
   ])("%s is cancelled by resume, and never stops the clock", async (_, requests) => {
     const time = new VirtualTime();
     const pausable = new PausableTime(time, time);
-    const unfollow = pausable.trackInFlight(() => requests);
+    const untrack = pausable.trackInFlight(() => requests);
     const pausing = pausable.pause();
     pausable.resume();
-    unfollow();
+    untrack();
     const isPaused = await time.runUntil(pausing);
     pausable.resume();
     const beforeNs = pausable.now();

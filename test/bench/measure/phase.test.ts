@@ -8,18 +8,18 @@ import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.t
 import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
 
-function coreWorkload(letter: string, ...more: string[]): CoreWorkload {
+function createCoreWorkload(letter: string, ...more: string[]): CoreWorkload {
   const preset = toPresetOverrides(findPreset(`workload${letter}`));
   const sizes = ["recordcount=200", "operationcount=1000"];
   return new CoreWorkload(resolveProperties([], [...preset, ...sizes, ...more]), { name: letter });
 }
 
-interface Given extends Partial<RunOptions> {
+interface OptionOverrides extends Partial<RunOptions> {
   readonly workload: CoreWorkload;
   readonly engine: RunOptions["engine"];
 }
 
-function optionsOf(time: VirtualTime, given: Given): RunOptions {
+function createRunOptions(time: VirtualTime, overrides: OptionOverrides): RunOptions {
   return {
     phase: "run",
     offer: { kind: "closed" },
@@ -31,7 +31,7 @@ function optionsOf(time: VirtualTime, given: Given): RunOptions {
     clock: time,
     timer: time,
     signal: new AbortController().signal,
-    ...given,
+    ...overrides,
   };
 }
 
@@ -39,15 +39,17 @@ async function loadThenRun(letter: string, promises: boolean, clients: number, .
   const time = new VirtualTime();
   const map = new MapEngine({ promises });
   const engine = map.asEngine();
-  const workload = coreWorkload(letter, ...more);
-  const loading = runPhase(optionsOf(time, { workload, engine, phase: "load", clients }));
+  const workload = createCoreWorkload(letter, ...more);
+  const loading = runPhase(createRunOptions(time, { workload, engine, phase: "load", clients }));
   const load = await time.runUntil(loading);
-  const running = runPhase(optionsOf(time, { workload, engine, clients }));
+  const running = runPhase(createRunOptions(time, { workload, engine, clients }));
   return { map, load, run: await time.runUntil(running), workload };
 }
 
-function countsOf(outcome: { perOperation: readonly { operation: string; count: number }[] }) {
-  return Object.fromEntries(outcome.perOperation.map((each) => [each.operation, each.count]));
+function countByOperation(outcome: {
+  perOperation: readonly { operation: string; count: number }[];
+}) {
+  return Object.fromEntries(outcome.perOperation.map((entry) => [entry.operation, entry.count]));
 }
 
 test.each([1, 2])(
@@ -61,8 +63,8 @@ test.each([1, 2])(
     };
     const engine = new MapEngine({ promises: false, before }).asEngine();
     const offer = { kind: "closed", thinkMs: 5 } as const;
-    const given = { workload: coreWorkload("c"), engine, offer, clients };
-    const running = runPhase(optionsOf(time, { ...given, operations: 3 * clients }));
+    const overrides = { workload: createCoreWorkload("c"), engine, offer, clients };
+    const running = runPhase(createRunOptions(time, { ...overrides, operations: 3 * clients }));
     const { loop, elapsedNs } = await time.runUntil(running);
     expect(loop).toEqual({ ...offer, clients });
     const gapsNs = sentNs.slice(clients).map((ns, i) => ns - sentNs[i]!);
@@ -84,15 +86,15 @@ describe.each([
       expect(run.operations).toBe(1000);
       expect(run.errors).toBe(0);
       expect(run.partial).toBe(false);
-      for (const each of run.perOperation) expect(Object.keys(each.returns)).toEqual(["OK"]);
-      const inserts = countsOf(run).INSERT ?? 0;
+      for (const entry of run.perOperation) expect(Object.keys(entry.returns)).toEqual(["OK"]);
+      const inserts = countByOperation(run).INSERT ?? 0;
       expect(map.data.size).toBe(200 + inserts);
       expect(inserts > 0).toBe(letter === "d" || letter === "e");
     },
   );
 
   test("workload f counts READ, UPDATE and READ-MODIFY-WRITE", async () => {
-    const counts = countsOf((await loadThenRun("f", promises, 2)).run);
+    const counts = countByOperation((await loadThenRun("f", promises, 2)).run);
     expect(counts.READ).toBe(1000);
     expect(counts.UPDATE).toBe(counts["READ-MODIFY-WRITE"]);
     expect(counts.UPDATE).toBeGreaterThan(400);
@@ -103,10 +105,10 @@ describe.each([
     const time = new VirtualTime();
     const map = new MapEngine({ promises });
     const engine = map.asEngine();
-    const workload = coreWorkload("a", ...size);
-    await time.runUntil(runPhase(optionsOf(time, { workload, engine, phase: "load" })));
+    const workload = createCoreWorkload("a", ...size);
+    await time.runUntil(runPhase(createRunOptions(time, { workload, engine, phase: "load" })));
     const before = new Map([...map.data].map(([key, value]) => [key, value.slice()]));
-    await time.runUntil(runPhase(optionsOf(time, { workload, engine, operations: 1 })));
+    await time.runUntil(runPhase(createRunOptions(time, { workload, engine, operations: 1 })));
     const changed = [...map.data].filter(
       ([key, value]) => !before.get(key)!.every((b, i) => b === value[i]),
     );
@@ -123,14 +125,14 @@ describe.each([
 
   test("dataintegrity verifies values, and detects a wrong byte", async () => {
     const good = await loadThenRun("c", promises, 2, "dataintegrity=true");
-    expect(countsOf(good.run).VERIFY).toBe(1000);
+    expect(countByOperation(good.run).VERIFY).toBe(1000);
     expect(good.run.errors).toBe(0);
     for (const value of good.map.data.values()) value[5] = value[5]! ^ 1;
     const time = new VirtualTime();
     const bad = await time.runUntil(
-      runPhase(optionsOf(time, { workload: good.workload, engine: good.map.asEngine() })),
+      runPhase(createRunOptions(time, { workload: good.workload, engine: good.map.asEngine() })),
     );
-    const verify = bad.perOperation.find((each) => each.operation === "VERIFY");
+    const verify = bad.perOperation.find((entry) => entry.operation === "VERIFY");
     expect(verify!.returns).toEqual({ UNEXPECTED_STATE: 1000 });
     expect(bad.errors).toBe(1000);
   });
@@ -139,15 +141,15 @@ describe.each([
     let reads = 0;
     const map = new MapEngine({
       promises,
-      before: (what) => {
-        if (what === "get" && reads++ === 10) throw corruption("/d/1.log", 77, "checksum");
+      before: (operation) => {
+        if (operation === "get" && reads++ === 10) throw corruption("/d/1.log", 77, "checksum");
       },
     });
     const time = new VirtualTime();
     const engine = map.asEngine();
-    const workload = coreWorkload("c");
-    await time.runUntil(runPhase(optionsOf(time, { workload, engine, phase: "load" })));
-    const run = await time.runUntil(runPhase(optionsOf(time, { workload, engine })));
+    const workload = createCoreWorkload("c");
+    await time.runUntil(runPhase(createRunOptions(time, { workload, engine, phase: "load" })));
+    const run = await time.runUntil(runPhase(createRunOptions(time, { workload, engine })));
     expect(run.operations).toBe(1000);
     expect(run.errors).toBe(1);
     expect(run.errorSamples[0]).toContain("ENGINE_CORRUPTION: /d/1.log is damaged at offset 77");
@@ -161,29 +163,32 @@ describe.each([
       },
     });
     const time = new VirtualTime();
-    const options = optionsOf(time, { workload: coreWorkload("c"), engine: map.asEngine() });
+    const options = createRunOptions(time, {
+      workload: createCoreWorkload("c"),
+      engine: map.asEngine(),
+    });
     await expect(time.runUntil(runPhase(options))).rejects.toThrow("closed");
   });
 });
 
 describe("a load whose inserts fail", () => {
-  function failing(times: number) {
+  function createFailingEngine(times: number) {
     let failures = 0;
     return new MapEngine({
       promises: false,
-      before: (what) => {
-        if (what === "put" && failures++ < times) throw new EngineError("ENGINE_IO", "no");
+      before: (operation) => {
+        if (operation === "put" && failures++ < times) throw new EngineError("ENGINE_IO", "no");
       },
     });
   }
 
   test("retries after the delay, up to the retry limit", async () => {
     const time = new VirtualTime();
-    const map = failing(2);
+    const map = createFailingEngine(2);
     const insertRetry = { limit: 2, delayNs: () => 3e9, keepGoing: false };
-    const workload = coreWorkload("a");
-    const given = { workload, engine: map.asEngine(), phase: "load", insertRetry } as const;
-    const load = await time.runUntil(runPhase(optionsOf(time, given)));
+    const workload = createCoreWorkload("a");
+    const overrides = { workload, engine: map.asEngine(), phase: "load", insertRetry } as const;
+    const load = await time.runUntil(runPhase(createRunOptions(time, overrides)));
     expect(map.data.size).toBe(200);
     expect(load.errors).toBe(2);
     expect(time.currentNs).toBeGreaterThan(6e9);
@@ -192,32 +197,43 @@ describe("a load whose inserts fail", () => {
   test("fails once the retries are used up", async () => {
     const time = new VirtualTime();
     const insertRetry = { limit: 1, delayNs: () => 1, keepGoing: false };
-    const engine = failing(2).asEngine();
-    const given = { workload: coreWorkload("a"), engine, phase: "load", insertRetry } as const;
-    await expect(time.runUntil(runPhase(optionsOf(time, given)))).rejects.toThrow("no");
+    const engine = createFailingEngine(2).asEngine();
+    const overrides = {
+      workload: createCoreWorkload("a"),
+      engine,
+      phase: "load",
+      insertRetry,
+    } as const;
+    await expect(time.runUntil(runPhase(createRunOptions(time, overrides)))).rejects.toThrow("no");
   });
 
   test("continues with the next record if keepGoing is set", async () => {
     const time = new VirtualTime();
-    const map = failing(2);
+    const map = createFailingEngine(2);
     const insertRetry = { limit: 0, delayNs: () => 1, keepGoing: true };
-    const workload = coreWorkload("a");
-    const given = { workload, engine: map.asEngine(), phase: "load", insertRetry } as const;
-    await time.runUntil(runPhase(optionsOf(time, given)));
+    const workload = createCoreWorkload("a");
+    const overrides = { workload, engine: map.asEngine(), phase: "load", insertRetry } as const;
+    await time.runUntil(runPhase(createRunOptions(time, overrides)));
     expect(map.data.size).toBe(198);
   });
 });
 
 describe("a phase", () => {
-  const slow = (time: VirtualTime) => {
+  const createSlowEngine = (time: VirtualTime) => {
     const map = new MapEngine({ promises: false, before: () => time.spend(1e6) });
     return map.asEngine();
   };
 
   test("runs the warm-up operations before the measured ones", async () => {
     const time = new VirtualTime();
-    const given = { workload: coreWorkload("c"), engine: slow(time), warmupOperations: 150 };
-    const run = await time.runUntil(runPhase(optionsOf(time, { ...given, operations: 500 })));
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine: createSlowEngine(time),
+      warmupOperations: 150,
+    };
+    const run = await time.runUntil(
+      runPhase(createRunOptions(time, { ...overrides, operations: 500 })),
+    );
     expect(run.warmup.operations).toBe(150);
     expect(run.operations).toBe(500);
     expect(run.elapsedNs / 1e6).toBeCloseTo(500, -1);
@@ -225,8 +241,13 @@ describe("a phase", () => {
 
   test("ends at its time limit, and is not partial", async () => {
     const time = new VirtualTime();
-    const given = { workload: coreWorkload("c"), engine: slow(time), maxSeconds: 2, operations: 0 };
-    const run = await time.runUntil(runPhase(optionsOf(time, given)));
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine: createSlowEngine(time),
+      maxSeconds: 2,
+      operations: 0,
+    };
+    const run = await time.runUntil(runPhase(createRunOptions(time, overrides)));
     expect(run.operations).toBeGreaterThan(1950);
     expect(run.operations).toBeLessThan(2150);
     expect(run.partial).toBe(false);
@@ -236,18 +257,28 @@ describe("a phase", () => {
 
   test.each([400, 1900])("starts its time limit after a warm-up of %i ms", async (warmupMs) => {
     const time = new VirtualTime();
-    const given = { workload: coreWorkload("c"), engine: slow(time), maxSeconds: 2, operations: 0 };
-    const options = { ...given, warmupOperations: warmupMs };
-    const run = await time.runUntil(runPhase(optionsOf(time, options)));
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine: createSlowEngine(time),
+      maxSeconds: 2,
+      operations: 0,
+    };
+    const options = { ...overrides, warmupOperations: warmupMs };
+    const run = await time.runUntil(runPhase(createRunOptions(time, options)));
     expect(run.operations).toBeGreaterThan(1950);
     expect(run.operations).toBeLessThan(2150);
   });
 
   test("reports when the time limit cut its operations short", async () => {
     const time = new VirtualTime();
-    const engine = slow(time);
-    const given = { workload: coreWorkload("c"), engine, maxSeconds: 2, operations: 5000 };
-    const run = await time.runUntil(runPhase(optionsOf(time, given)));
+    const engine = createSlowEngine(time);
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine,
+      maxSeconds: 2,
+      operations: 5000,
+    };
+    const run = await time.runUntil(runPhase(createRunOptions(time, overrides)));
     expect(run.operations).toBeLessThan(5000);
     expect(run.cutShortOf).toBe(5000);
     expect(run.notes.join()).toContain("of 5000");
@@ -257,13 +288,13 @@ describe("a phase", () => {
     "in an open loop with spin %s, sets timers per operation only if not spinning",
     async (spin) => {
       let timers = 0;
-      class Counting extends VirtualTime {
+      class CountingTime extends VirtualTime {
         override after(delayNs: number, callback: () => void): () => void {
           timers++;
           return super.after(delayNs, callback);
         }
       }
-      const time = new Counting(5000);
+      const time = new CountingTime(5000);
       const offer = {
         kind: "open",
         arrivals: "constant",
@@ -271,8 +302,8 @@ describe("a phase", () => {
         schedule: "client",
       } as const;
       const engine = new MapEngine({ promises: false }).asEngine();
-      const given = { workload: coreWorkload("c"), engine, offer, spin, operations: 100 };
-      const run = await time.runUntil(runPhase(optionsOf(time, given)));
+      const overrides = { workload: createCoreWorkload("c"), engine, offer, spin, operations: 100 };
+      const run = await time.runUntil(runPhase(createRunOptions(time, overrides)));
       expect(run.operations).toBe(100);
       // The store takes no time at all, so all measured latency comes from the generator.
       expect(run.loop).toMatchObject({ invalid: false });
@@ -286,8 +317,14 @@ describe("a phase", () => {
     const time = new VirtualTime();
     const controller = new AbortController();
     time.at(5e8, () => controller.abort());
-    const given = { workload: coreWorkload("c"), engine: slow(time), signal: controller.signal };
-    const run = await time.runUntil(runPhase(optionsOf(time, { ...given, operations: 5000 })));
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine: createSlowEngine(time),
+      signal: controller.signal,
+    };
+    const run = await time.runUntil(
+      runPhase(createRunOptions(time, { ...overrides, operations: 5000 })),
+    );
     expect(run.partial).toBe(true);
     expect(run.operations).toBeGreaterThan(400);
     expect(run.operations).toBeLessThan(600);
@@ -302,9 +339,14 @@ describe("a phase", () => {
       ratePerSec: 1000,
       schedule: "shared",
     } as const;
-    const given = { workload: coreWorkload("c"), engine: map.asEngine(), offer, clients: 4 };
+    const overrides = {
+      workload: createCoreWorkload("c"),
+      engine: map.asEngine(),
+      offer,
+      clients: 4,
+    };
     const run = await time.runUntil(
-      runPhase(optionsOf(time, { ...given, warmupOperations: 500, operations: 3000 })),
+      runPhase(createRunOptions(time, { ...overrides, warmupOperations: 500, operations: 3000 })),
     );
     expect(run.warmup.operations).toBe(500);
     expect(run.operations).toBe(3000);

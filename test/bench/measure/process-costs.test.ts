@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { createProcessCounters, ProcessCosts } from "../../../bench/measure/process-costs.ts";
 import { Watch } from "../../../bench/measure/watch.ts";
 import { VirtualTime } from "../virtual-time.ts";
-import { FakeAccounts } from "./accounts.ts";
+import { FakeProcessCounters } from "./fake-process-counters.ts";
 
 test("CPU time is read from the ticks of another process, whatever its name", () => {
   const text = "40 (a) b (c) S 1 40 1 0 -1 4194304 102 0 0 0 500 20 9 9 20 0 1 0 7\n";
@@ -18,8 +18,8 @@ test("CPU time is read from the ticks of another process, whatever its name", ()
   expect(read).toEqual(["/proc/40/stat"]);
 });
 
-function twoNodes() {
-  const nodes = [new FakeAccounts(), new FakeAccounts()] as const;
+function createTwoNodes() {
+  const nodes = [new FakeProcessCounters(), new FakeProcessCounters()] as const;
   const spend = () => {
     nodes[0].cpu = { user: 1000, system: 0 };
     nodes[1].cpu = { user: 2000, system: 500 };
@@ -32,7 +32,7 @@ function twoNodes() {
 }
 
 test("the costs of a cluster are the sums over its nodes", () => {
-  const { nodes, spend } = twoNodes();
+  const { nodes, spend } = createTwoNodes();
   const costs = new ProcessCosts(nodes);
   spend();
   const expected = {
@@ -47,7 +47,7 @@ test("the costs of a cluster are the sums over its nodes", () => {
 });
 
 test("omits a metric that one node is missing, and all costs if a node has exited", () => {
-  const { nodes, spend } = twoNodes();
+  const { nodes, spend } = createTwoNodes();
   nodes[1].absent.push("/proc/self/io");
   const costs = new ProcessCosts(nodes);
   spend();
@@ -60,8 +60,8 @@ test("omits a metric that one node is missing, and all costs if a node has exite
 });
 
 test("a row has the costs of the processes that were assigned to its Watch", () => {
-  const { nodes, spend } = twoNodes();
-  const watch = new Watch(new VirtualTime(), new FakeAccounts());
+  const { nodes, spend } = createTwoNodes();
+  const watch = new Watch(new VirtualTime(), new FakeProcessCounters());
   watch.processes = nodes;
   watch.begin({ stats: () => ({}), isElsewhere: true });
   watch.beginMeasurement();

@@ -8,7 +8,7 @@ import { Outcome } from "../../../bench/measure/target.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 
-function recorderWith(options: Partial<RecorderOptions>) {
+function createRecorder(options: Partial<RecorderOptions>) {
   return new Recorder({
     latency: true,
     openLoop: false,
@@ -19,7 +19,7 @@ function recorderWith(options: Partial<RecorderOptions>) {
 }
 
 test("the warm-up appears in the intervals but not in the overall metrics", () => {
-  const recorder = recorderWith({ warmup: true });
+  const recorder = createRecorder({ warmup: true });
   for (let i = 0; i < 6; i++) recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   recorder.rotate(4e8);
   for (let i = 0; i < 4; i++) recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
@@ -49,7 +49,7 @@ test("the warm-up appears in the intervals but not in the overall metrics", () =
 });
 
 test("an unfinished warm-up yields no measured operations", () => {
-  const recorder = recorderWith({ warmup: true });
+  const recorder = createRecorder({ warmup: true });
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   const result = recorder.finish(1e9);
   expect(result).toMatchObject({ operations: 0, elapsedNs: 0, perOperation: [] });
@@ -58,7 +58,7 @@ test("an unfinished warm-up yields no measured operations", () => {
 });
 
 test("intervals are 100 ms long for the first two seconds, then one second", () => {
-  const recorder = recorderWith({ warmup: true });
+  const recorder = createRecorder({ warmup: true });
   const beats = 50;
   for (let beat = 1; beat <= beats; beat++) {
     recorder.record(OperationKind.read, Outcome.ok, 0, 0, 1000 * beat);
@@ -84,7 +84,7 @@ test("intervals are 100 ms long for the first two seconds, then one second", () 
 });
 
 test("each of many intervals holds only the latencies that were recorded in it", () => {
-  const recorder = recorderWith({ openLoop: true });
+  const recorder = createRecorder({ openLoop: true });
   const count = 100;
   for (let i = 1; i <= count; i++) {
     recorder.record(OperationKind.read, Outcome.ok, 0, 1000 * i, 2000 * i);
@@ -105,7 +105,7 @@ test("each of many intervals holds only the latencies that were recorded in it",
 });
 
 test("an interval of zero length is not recorded", () => {
-  const recorder = recorderWith({});
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 5000);
   recorder.onHeartbeat(1e9);
   recorder.rotate(1e9);
@@ -113,7 +113,7 @@ test("an interval of zero length is not recorded", () => {
 });
 
 test("service time counts from sending; response time and the total from the due time", () => {
-  const recorder = recorderWith({ openLoop: true });
+  const recorder = createRecorder({ openLoop: true });
   recorder.record(OperationKind.update, Outcome.ok, 1000, 4000, 4500);
   const { perOperation, latencyNs, intervals } = recorder.finish(5000);
   expect(perOperation[0]!.service!.max).toBe(500);
@@ -125,7 +125,7 @@ test("service time counts from sending; response time and the total from the due
 });
 
 test("failures get their own histogram, and their status counts under the operation", () => {
-  const recorder = recorderWith({});
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
   recorder.record(OperationKind.read, Outcome.error, 0, 0, 300);
@@ -141,7 +141,7 @@ test("failures get their own histogram, and their status counts under the operat
 });
 
 test("if a missing key is not a failure, its read is timed with the successful reads", () => {
-  const recorder = recorderWith({ notFoundFails: false });
+  const recorder = createRecorder({ notFoundFails: false });
   recorder.record(OperationKind.read, Outcome.notFound, 0, 0, 200);
   const { perOperation, errors } = recorder.finish(1e6);
   expect(errors).toBe(0);
@@ -150,7 +150,7 @@ test("if a missing key is not a failure, its read is timed with the successful r
 });
 
 test("read-modify-write steps count under their own names, but not in the total", () => {
-  const recorder = recorderWith({});
+  const recorder = createRecorder({});
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.recordStep(OperationKind.read, Outcome.ok, 0, 1000);
   recorder.recordStep(OperationKind.update, Outcome.ok, 1000, 3000);
@@ -174,7 +174,7 @@ test("read-modify-write steps count under their own names, but not in the total"
 });
 
 test("operations that are timed together each get an equal part of the time", () => {
-  const recorder = recorderWith({});
+  const recorder = createRecorder({});
   recorder.recordShared(OperationKind.scan, 100, 1000, 51_000);
   const { operations, latencyNs, perOperation } = recorder.finish(1e6);
   expect(operations).toBe(100);
@@ -183,7 +183,7 @@ test("operations that are timed together each get an equal part of the time", ()
 });
 
 test("with latencies disabled, there are counts but no histograms", () => {
-  const recorder = recorderWith({ latency: false });
+  const recorder = createRecorder({ latency: false });
   recorder.record(OperationKind.insert, Outcome.ok, 0, 0, 100);
   const { operations, latencyNs, perOperation, intervals } = recorder.finish(1e9);
   expect(operations).toBe(1);
@@ -197,10 +197,10 @@ test("a status covers the operations since the previous status", () => {
   const recorder = new Recorder(options);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.rotate(1e9);
-  expect(recorder.takeStatus().map((each) => each.histogram.totalCount)).toEqual([1]);
+  expect(recorder.takeStatus().map((status) => status.histogram.totalCount)).toEqual([1]);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);
   recorder.rotate(2e9);
-  expect(recorder.takeStatus().map((each) => each.histogram.totalCount)).toEqual([2]);
+  expect(recorder.takeStatus().map((status) => status.histogram.totalCount)).toEqual([2]);
   expect(recorder.takeStatus()).toEqual([]);
 });

@@ -20,53 +20,53 @@ const OUTCOME: RunOutcome = {
   intervals: [],
 };
 
-async function factsOf(name: string, durability: Durability) {
+async function createRowMetadata(name: string, durability: Durability) {
   const module = await loadEngine(name);
   const engine = { supports: module.supports, stats: () => ({}) };
   const sizes = { records: 1, concurrency: 1, valueBytes: 1, cacheBytes: 1 };
   return { module, engine, benchmark: "b", run: 1, durability, ...sizes, notes: [] };
 }
 
-async function noteOf(
+async function getDurabilityNote(
   name: string,
   durability: Durability,
   platform: string,
 ): Promise<string | undefined> {
-  return makeRow(await factsOf(name, durability), OUTCOME, platform).durabilityNote;
+  return makeRow(await createRowMetadata(name, durability), OUTCOME, platform).durabilityNote;
 }
 
 test("a lost agent still counts among the load generators", async () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
-  const facts = await factsOf("memory", "os");
-  const row = makeRow(facts, { ...OUTCOME, generators, lostAgents: ["b:1"] });
+  const metadata = await createRowMetadata("memory", "os");
+  const row = makeRow(metadata, { ...OUTCOME, generators, lostAgents: ["b:1"] });
   expect(row).toMatchObject({ cores: 2, generators, lostAgents: ["b:1"] });
-  expect(makeRow(facts, { ...OUTCOME, generators, lostAgents: [] })).not.toHaveProperty(
+  expect(makeRow(metadata, { ...OUTCOME, generators, lostAgents: [] })).not.toHaveProperty(
     "lostAgents",
   );
 });
 
 test("a row notes compaction that was pending before or after the measurement", async () => {
-  const facts = await factsOf("lsm", "os");
+  const metadata = await createRowMetadata("lsm", "os");
   const settling = { syncNs: 0, compactionNs: 0, leftBytes: 3 * 2 ** 20, costs: { cpuNs: 0 } };
-  for (const left of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
-    const row = makeRow({ ...facts, ...left }, OUTCOME);
+  for (const pending of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {
+    const row = makeRow({ ...metadata, ...pending }, OUTCOME);
     expect(row).toMatchObject({
       compactionLeftBytes: 3 * 2 ** 20,
       notes: ["3.00\u202fMiB of compaction pending"],
     });
     expect(formatStatsLine({ rows: [row] } as unknown as Group)).toContain(row.notes[0]);
   }
-  const none = makeRow({ ...facts, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
-  expect(none).not.toHaveProperty("compactionLeftBytes");
-  expect(none.notes).toEqual([]);
+  const settledRow = makeRow({ ...metadata, settling: { ...settling, leftBytes: 0 } }, OUTCOME);
+  expect(settledRow).not.toHaveProperty("compactionLeftBytes");
+  expect(settledRow.notes).toEqual([]);
 });
 
 test("a row notes when a durability level means something else for its engine", async () => {
-  expect(await noteOf("lmdb", "os", "linux")).toContain("syncs as at durability group");
-  expect(await noteOf("leveldb", "group", "linux")).toBeUndefined();
-  expect(await noteOf("leveldb", "os", "darwin")).toBeUndefined();
-  expect(await noteOf("leveldb", "sync", "darwin")).toContain("the drive's cache");
+  expect(await getDurabilityNote("lmdb", "os", "linux")).toContain("syncs as at durability group");
+  expect(await getDurabilityNote("leveldb", "group", "linux")).toBeUndefined();
+  expect(await getDurabilityNote("leveldb", "os", "darwin")).toBeUndefined();
+  expect(await getDurabilityNote("leveldb", "sync", "darwin")).toContain("the drive's cache");
   for (const name of ["hashlog", "sqlite"]) {
-    expect(await noteOf(name, "sync", "darwin")).toBeUndefined();
+    expect(await getDurabilityNote(name, "sync", "darwin")).toBeUndefined();
   }
 });

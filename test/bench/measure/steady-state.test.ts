@@ -5,7 +5,7 @@ import { evaluateSteadiness } from "../../../bench/measure/steady-state.ts";
  * Builds one-second intervals with the given operation counts, and a sample of the disk size for
  * each.
  */
-function run(operations: readonly number[], diskBytes: readonly number[] = []) {
+function createRun(operations: readonly number[], diskBytes: readonly number[] = []) {
   const latencyNs = { mean: 1, p50: 1, p95: 1, p99: 1, p999: 1, max: 1 };
   return {
     intervals: operations.map((count, i) => ({
@@ -23,14 +23,14 @@ function run(operations: readonly number[], diskBytes: readonly number[] = []) {
 const LEVEL = [100, 101, 99, 100, 102, 98, 100, 101, 99, 100, 101, 99];
 
 test("a constant rate is steady, and so is a rate that changes only early", () => {
-  expect(evaluateSteadiness(run(LEVEL))).toEqual({ steady: true });
-  expect(evaluateSteadiness(run([50, 51, 49, ...LEVEL]))).toEqual({ steady: true });
+  expect(evaluateSteadiness(createRun(LEVEL))).toEqual({ steady: true });
+  expect(evaluateSteadiness(createRun([50, 51, 49, ...LEVEL]))).toEqual({ steady: true });
 });
 
 test("a late drop in the rate, or a late growth on disk, is reported as unsteady", () => {
   const late = [...LEVEL, ...LEVEL.map((count) => count / 2)];
-  expect(evaluateSteadiness(run(late))).toEqual({ steady: false, unsteady: ["rate"] });
-  const grows = run(
+  expect(evaluateSteadiness(createRun(late))).toEqual({ steady: false, unsteady: ["rate"] });
+  const grows = createRun(
     LEVEL,
     LEVEL.map((_, i) => (i < 7 ? 1000 + i : 5000 + i)),
   );
@@ -38,5 +38,5 @@ test("a late drop in the rate, or a late growth on disk, is reported as unsteady
 });
 
 test("a short run is inconclusive", () => {
-  expect(evaluateSteadiness(run([1, 50, 100]))).toEqual({});
+  expect(evaluateSteadiness(createRun([1, 50, 100]))).toEqual({});
 });

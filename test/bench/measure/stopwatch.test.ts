@@ -23,23 +23,23 @@ const phase = {
 } as const;
 const OPEN = { kind: "open", arrivals: "constant", schedule: "shared", ratePerSec: 1000 } as const;
 
-type Common = Pick<RunOptions, "engine" | "clock" | "timer" | "signal" | "latency">;
-type Measure = (common: Common) => Promise<RunOutcome>;
+type CommonOptions = Pick<RunOptions, "engine" | "clock" | "timer" | "signal" | "latency">;
+type Measure = (common: CommonOptions) => Promise<RunOutcome>;
 
 /** @param readClock converts the true time to the time that the measurement's clock shows. */
 function measureWith(measure: Measure, readClock: (trueNs: number) => number): Promise<RunOutcome> {
   const time = new VirtualTime();
-  const answer = <T>(value: T): T => {
+  const respond = <T>(value: T): T => {
     time.spend(STEP_NS);
     return value;
   };
   const engine = {
     supports: {},
     stats: () => ({}),
-    get: () => answer(new Uint8Array(10)),
-    batch: () => answer(undefined),
-    compact: () => answer(undefined),
-    scan: () => ({ next: () => answer(undefined), close: () => {} }),
+    get: () => respond(new Uint8Array(10)),
+    batch: () => respond(undefined),
+    compact: () => respond(undefined),
+    scan: () => ({ next: () => respond(undefined), close: () => {} }),
   } as unknown as Engine;
   const trueClock = { now: () => time.currentNs };
   const timer: Timer = {

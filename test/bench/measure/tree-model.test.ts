@@ -55,54 +55,78 @@ test.each([
 const MIB = 2 ** 20;
 
 /** Creates a row for 200 MiB of data (800 memtables) that was overwritten three times. */
-function overwritten(settings: Row["engineSettings"], levels: readonly number[], over = {}): Row {
+function createOverwrittenRow(
+  settings: Row["engineSettings"],
+  levels: readonly number[],
+  overrides = {},
+): Row {
   const stats = {
     levels: levels.map((mib) => ({ files: Math.ceil(mib), bytes: mib * MIB })),
     bytesWritten: { table: 600 * MIB },
   };
   const events = [{ kind: "flush", startMs: 0, count: 2400 }];
   const row = { records: 2_000_000, valueBytes: 80, engineSettings: settings, stats, events };
-  return makeRow({ operations: ["READ", "UPDATE"], over: { ...row, ...over } });
+  return makeRow({ operations: ["READ", "UPDATE"], over: { ...row, ...overrides } });
 }
 
 describe("a benchmark run", () => {
   test("gets predictions from its final level sizes, for each compaction policy", () => {
     const plain = { compress: false };
-    const leveled = predictTree(overwritten(plain, [0, 2, 20, 200]), true);
+    const leveled = predictTree(createOverwrittenRow(plain, [0, 2, 20, 200]), true);
     // The terms are: the flush; merging 1 MiB into the 2 MiB of level 1; and merging a fifth of
     // level 1, then a 45th of level 2, into the next level.
     expect(leveled.tableWriteAmplification).toBeCloseTo(1 + 3 + (1 + 20 / 5) + 200 / 45, 5);
     expect(leveled.spaceAmplification).toBeCloseTo(1.1125, 5);
     expect(leveled.falseReads).toBeCloseTo(0.00946, 5);
-    const lazy = predictTree(overwritten({ compaction: "lazy-leveled" }, [16, 200]), true);
+    const lazy = predictTree(createOverwrittenRow({ compaction: "lazy-leveled" }, [16, 200]), true);
     expect(lazy.tableWriteAmplification).toBeCloseTo(Math.log(160) / Math.log(4) + 5, 5);
-    const tiered = predictTree(overwritten({ ...plain, tiered: true }, [275]), true);
+    const tiered = predictTree(createOverwrittenRow({ ...plain, tiered: true }, [275]), true);
     expect(tiered.tableWriteAmplification).toBeCloseTo(1 + Math.log(800) / Math.log(4), 5);
     expect(tiered.spaceAmplification).toBe(1.375);
     expect(lazy.spaceAmplification, "compressed").toBeUndefined();
   });
 
   test("gets its filter's false read rate, or none if filter sizes vary by sorted run", () => {
-    const falseReads = (settings: Row["engineSettings"]) => {
-      return predictTree(overwritten(settings, [0, 20, 200]), true).falseReads;
+    const predictFalseReads = (settings: Row["engineSettings"]) => {
+      return predictTree(createOverwrittenRow(settings, [0, 20, 200]), true).falseReads;
     };
-    expect(falseReads({ filter: "fuse" })).toBe(2 ** -8);
-    expect(falseReads({ filterBitsPerKey: 0 })).toBe(1);
-    expect(falseReads({ filterBitsByRun: true })).toBeUndefined();
+    expect(predictFalseReads({ filter: "fuse" })).toBe(2 ** -8);
+    expect(predictFalseReads({ filterBitsPerKey: 0 })).toBe(1);
+    expect(predictFalseReads({ filterBitsByRun: true })).toBeUndefined();
   });
 
   test.each([
-    ["skewed keys", overwritten({}, [0, 200]), false, "more often than others"],
-    ["inserts", { ...overwritten({}, [0, 200]), ...inserts() }, true, "records were added"],
-    ["large values", overwritten({}, [0, 200], { valueBytes: 5000 }), true, "large values"],
-    ["few writes", overwritten({}, [0, 400]), true, "less than twice the size of the data"],
-    ["no tables", overwritten({}, [1]), true, "less than twice the size of the data"],
-    ["another policy", overwritten({ compaction: "/my/policy.ts" }, [9]), true, "/my/policy.ts"],
-  ])("with %s gets no prediction, but a reason", (_, row, isUniform, why) => {
-    expect(predictTree(row, isUniform)).toEqual({ doesNotApply: expect.stringContaining(why) });
+    ["skewed keys", createOverwrittenRow({}, [0, 200]), false, "more often than others"],
+    [
+      "inserts",
+      { ...createOverwrittenRow({}, [0, 200]), ...createInsertOperations() },
+      true,
+      "records were added",
+    ],
+    [
+      "large values",
+      createOverwrittenRow({}, [0, 200], { valueBytes: 5000 }),
+      true,
+      "large values",
+    ],
+    [
+      "few writes",
+      createOverwrittenRow({}, [0, 400]),
+      true,
+      "less than twice the size of the data",
+    ],
+    ["no tables", createOverwrittenRow({}, [1]), true, "less than twice the size of the data"],
+    [
+      "another policy",
+      createOverwrittenRow({ compaction: "/my/policy.ts" }, [9]),
+      true,
+      "/my/policy.ts",
+    ],
+  ])("with %s gets no prediction, but a reason", (_, row, isUniform, reason) => {
+    expect(predictTree(row, isUniform)).toEqual({ doesNotApply: expect.stringContaining(reason) });
   });
 });
 
-function inserts(): Pick<Row, "perOperation"> {
+function createInsertOperations(): Pick<Row, "perOperation"> {
   return makeRow({ operations: ["INSERT"] });
 }

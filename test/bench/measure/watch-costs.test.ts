@@ -11,26 +11,26 @@ import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { MapEngine } from "../map-engine.ts";
 import { VirtualTime } from "../virtual-time.ts";
-import { FakeAccounts } from "./accounts.ts";
+import { FakeProcessCounters } from "./fake-process-counters.ts";
 
-const PAGE = 4096;
+const PAGE_BYTES = 4096;
 const MS = 1e6;
 
-function costlyStore() {
+function createCostlyStore() {
   const time = new VirtualTime();
-  const accounts = new FakeAccounts();
+  const counters = new FakeProcessCounters();
   const spend = () => {
     time.spend(MS);
-    const { cpu, device, memory } = accounts;
-    accounts.cpu = { ...cpu, user: cpu.user + 1000 };
-    accounts.device = { ...device, written: device.written + PAGE };
-    accounts.memory = { ...memory, anon: memory.anon + 1 };
+    const { cpu, device, memory } = counters;
+    counters.cpu = { ...cpu, user: cpu.user + 1000 };
+    counters.device = { ...device, written: device.written + PAGE_BYTES };
+    counters.memory = { ...memory, anon: memory.anon + 1 };
   };
   const engine = new MapEngine({ promises: false, before: spend }).asEngine();
-  engine.stats = () => ({ userBytesWritten: accounts.device.written / 2 });
+  engine.stats = () => ({ userBytesWritten: counters.device.written / 2 });
   engine.batch = spend;
   engine.compact = async () => spend();
-  return { time, watch: new Watch(time, accounts), engine };
+  return { time, watch: new Watch(time, counters), engine };
 }
 
 const workload = new CoreWorkload(
@@ -38,9 +38,9 @@ const workload = new CoreWorkload(
   { name: "test" },
 );
 
-function phaseOf(
-  given: Partial<RunOptions>,
-  { time, watch, engine }: ReturnType<typeof costlyStore>,
+function runWatchedPhase(
+  overrides: Partial<RunOptions>,
+  { time, watch, engine }: ReturnType<typeof createCostlyStore>,
 ) {
   const options: RunOptions<MeasuredStore> = {
     engine,
@@ -56,80 +56,90 @@ function phaseOf(
     timer: time,
     signal: new AbortController().signal,
     watch,
-    ...given,
+    ...overrides,
   };
   return time.runUntil(runPhase(options));
 }
 
 test("costs exclude the warm-up, in both closed and open loops", async () => {
-  const store = costlyStore();
-  const cold = await phaseOf({}, store);
-  expect(cold.watched!.costs).toMatchObject({ cpuNs: 100 * MS, deviceBytesWritten: 100 * PAGE });
-  const warm = await phaseOf({ warmupOperations: 50 }, store);
-  expect(warm.watched!.costs).toMatchObject({ cpuNs: 100 * MS, deviceBytesWritten: 100 * PAGE });
-  expect(warm.watched!.costs!.userBytesWritten).toBe(50 * PAGE);
+  const store = createCostlyStore();
+  const cold = await runWatchedPhase({}, store);
+  expect(cold.watched!.costs).toMatchObject({
+    cpuNs: 100 * MS,
+    deviceBytesWritten: 100 * PAGE_BYTES,
+  });
+  const warm = await runWatchedPhase({ warmupOperations: 50 }, store);
+  expect(warm.watched!.costs).toMatchObject({
+    cpuNs: 100 * MS,
+    deviceBytesWritten: 100 * PAGE_BYTES,
+  });
+  expect(warm.watched!.costs!.userBytesWritten).toBe(50 * PAGE_BYTES);
   const offer = {
     kind: "open",
     arrivals: "constant",
     ratePerSec: 100,
     schedule: "shared",
   } as const;
-  const open = await phaseOf({ warmupOperations: 50, offer }, store);
-  expect(open.watched!.costs).toMatchObject({ cpuNs: 100 * MS, deviceBytesWritten: 100 * PAGE });
+  const open = await runWatchedPhase({ warmupOperations: 50, offer }, store);
+  expect(open.watched!.costs).toMatchObject({
+    cpuNs: 100 * MS,
+    deviceBytesWritten: 100 * PAGE_BYTES,
+  });
 });
 
 test("memory is sampled throughout the run", async () => {
-  const store = costlyStore();
-  const accounts = new FakeAccounts();
-  accounts.memory = { anon: 1, file: 0, shmem: 0 };
+  const store = createCostlyStore();
+  const counters = new FakeProcessCounters();
+  counters.memory = { anon: 1, file: 0, shmem: 0 };
   const get = store.engine.get.bind(store.engine);
   let gets = 0;
   store.engine.get = (key) => {
     gets++;
-    accounts.memory = { anon: gets > 400 && gets < 600 ? 7 : 1, file: 0, shmem: 0 };
+    counters.memory = { anon: gets > 400 && gets < 600 ? 7 : 1, file: 0, shmem: 0 };
     return get(key);
   };
-  const watch = new Watch(store.time, accounts);
-  const { watched } = await phaseOf({ operations: 1000 }, { ...store, watch });
+  const watch = new Watch(store.time, counters);
+  const { watched } = await runWatchedPhase({ operations: 1000 }, { ...store, watch });
   expect(watched!.costs!.peakAnonymousBytes).toBe(7 * 1024);
 });
 
 test("a run that ends during its warm-up has zero costs", async () => {
-  const store = costlyStore();
+  const store = createCostlyStore();
   const offer = {
     kind: "open",
     arrivals: "constant",
     ratePerSec: 100,
     schedule: "shared",
   } as const;
-  for (const each of [{}, { offer }]) {
-    const short = { warmupOperations: 5000, maxSeconds: 0.5, ...each };
-    const { operations, watched } = await phaseOf(short, store);
+  for (const loadModel of [{}, { offer }]) {
+    const short = { warmupOperations: 5000, maxSeconds: 0.5, ...loadModel };
+    const { operations, watched } = await runWatchedPhase(short, store);
     expect(operations).toBe(0);
     expect(watched!.costs?.cpuNs ?? 0).toBe(0);
   }
 });
 
 test("scans, batches and compactions have costs", async () => {
-  const { time, watch, engine } = costlyStore();
+  const { time, watch, engine } = createCostlyStore();
   for (let i = 0; i < 10; i++) engine.put(Uint8Array.of(i), Uint8Array.of(i));
   const { signal } = new AbortController();
   const common = { engine, clock: time, timer: time, signal, watch, latency: true };
-  const costsOf = async (run: Promise<RunOutcome>) => (await time.runUntil(run)).watched!.costs;
+  const measureCosts = async (run: Promise<RunOutcome>) =>
+    (await time.runUntil(run)).watched!.costs;
   const scan = engine.scan.bind(engine);
-  engine.scan = (given) => scan({ ...given, gte: new Uint8Array() });
+  engine.scan = (overrides) => scan({ ...overrides, gte: new Uint8Array() });
   const limits = { reverse: false, limit: 10, expected: 10 };
-  expect((await costsOf(runScanPass({ ...common, ...limits })))!.cpuNs).toBeGreaterThanOrEqual(
+  expect((await measureCosts(runScanPass({ ...common, ...limits })))!.cpuNs).toBeGreaterThanOrEqual(
     5 * MS,
   );
   const batches = { ...common, workload, clients: 1, expected: 30, batchSize: 10 };
-  expect(await costsOf(runBatchPass(batches))).toMatchObject({ cpuNs: 3 * MS });
-  expect(await costsOf(runCompaction(common))).toMatchObject({ cpuNs: MS });
+  expect(await measureCosts(runBatchPass(batches))).toMatchObject({ cpuNs: 3 * MS });
+  expect(await measureCosts(runCompaction(common))).toMatchObject({ cpuNs: MS });
 });
 
 test("a store in other, unknown processes has no costs", async () => {
-  const store = costlyStore();
+  const store = createCostlyStore();
   const engine: Engine & { isElsewhere?: true } = store.engine;
   engine.isElsewhere = true;
-  expect((await phaseOf({}, store)).watched!.costs).toBeUndefined();
+  expect((await runWatchedPhase({}, store)).watched!.costs).toBeUndefined();
 });

@@ -22,7 +22,7 @@ describe("SampleSeries", () => {
    * Samples a run of the given number of seconds, checking ten times a second whether a sample is
    * due.
    */
-  function sampled(seconds: number, costNs = 0) {
+  function runSampling(seconds: number, costNs = 0) {
     const time = new VirtualTime(0);
     const series = new SampleSeries(time);
     let reads = 0;
@@ -40,7 +40,7 @@ describe("SampleSeries", () => {
   }
 
   test("samples at the start and every second, keeping numbers and the sums of parts", () => {
-    const { samples, reads } = sampled(5);
+    const { samples, reads } = runSampling(5);
     expect(samples.map(({ atMs }) => atMs)).toEqual([0, 1000, 2000, 3000, 4000, 5000]);
     expect(samples[1]!.stats).toEqual({
       diskBytes: 100,
@@ -54,7 +54,7 @@ describe("SampleSeries", () => {
   });
 
   test("thins out the samples of a long run, and keeps the first and the last", () => {
-    const { samples } = sampled(2 * 3600);
+    const { samples } = runSampling(2 * 3600);
     expect(samples.length).toBeLessThanOrEqual(241);
     expect(samples.length).toBeGreaterThan(100);
     expect(samples[0]!.atMs).toBe(0);
@@ -64,14 +64,14 @@ describe("SampleSeries", () => {
   });
 
   test("samples less often if stats() is slow, and reports the cost of sampling", () => {
-    const { reads, costMs } = sampled(60, 5 * MS);
+    const { reads, costMs } = runSampling(60, 5 * MS);
     expect(reads).toBeLessThanOrEqual(13);
     expect(costMs).toBe(reads * 5);
     expect(costMs / 60_000).toBeLessThan(0.0015);
   });
 
   test("samples at least every ten seconds, however slow stats() is", () => {
-    const { samples } = sampled(60, 900 * MS);
+    const { samples } = runSampling(60, 900 * MS);
     const gaps = samples.slice(1).map(({ atMs }, i) => atMs - samples[i]!.atMs);
     expect(gaps.length).toBeGreaterThan(4);
     for (const gap of gaps) expect(gap).toBeLessThanOrEqual(10_000);

@@ -6,11 +6,19 @@ import { VirtualTime } from "../virtual-time.ts";
 
 const MS = 1e6;
 
-function begin(id: number, kind: EngineEvent["kind"] = "flush", detail?: string): EngineEvent {
+function createBeginEvent(
+  id: number,
+  kind: EngineEvent["kind"] = "flush",
+  detail?: string,
+): EngineEvent {
   return { kind, phase: "begin", id, ...(detail === undefined ? {} : { detail }) };
 }
 
-function end(id: number, bytes?: number, kind: EngineEvent["kind"] = "flush"): EngineEvent {
+function createEndEvent(
+  id: number,
+  bytes?: number,
+  kind: EngineEvent["kind"] = "flush",
+): EngineEvent {
   return { kind, phase: "end", id, ...(bytes === undefined ? {} : { bytes }) };
 }
 
@@ -18,23 +26,23 @@ describe("EventLog", () => {
   function setUp() {
     const time = new VirtualTime(0);
     const log = new EventLog(time);
-    const say = log.listen();
-    return { time, log, say };
+    const emit = log.listen();
+    return { time, log, say: emit };
   }
 
   test("pairs begin and end events, with times relative to the start of the row", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     time.spend(500 * MS);
     log.beginRow(time.now());
     time.spend(10 * MS);
-    say(begin(1, "compaction", "2 files"));
+    emit(createBeginEvent(1, "compaction", "2 files"));
     time.spend(5 * MS);
-    say(begin(2));
+    emit(createBeginEvent(2));
     expect(log.open.map(({ kind }) => kind)).toEqual(["compaction", "flush"]);
     time.spend(1 * MS);
-    say(end(2, 100));
+    emit(createEndEvent(2, 100));
     time.spend(4 * MS);
-    say({ ...end(1, 7, "compaction"), detail: "2 files into 1" });
+    emit({ ...createEndEvent(1, 7, "compaction"), detail: "2 files into 1" });
     expect(log.endRow()).toEqual({
       events: [
         { kind: "compaction", startMs: 10, endMs: 20, detail: "2 files into 1", bytes: 7 },
@@ -45,13 +53,13 @@ describe("EventLog", () => {
   });
 
   test("includes events that began before the row or were unfinished at its end", () => {
-    const { time, log, say } = setUp();
-    say(begin(1));
+    const { time, log, say: emit } = setUp();
+    emit(createBeginEvent(1));
     time.spend(30 * MS);
     log.beginRow(time.now());
     time.spend(5 * MS);
-    say(end(1));
-    say(begin(2, "merge", "segment 4"));
+    emit(createEndEvent(1));
+    emit(createBeginEvent(2, "merge", "segment 4"));
     time.spend(5 * MS);
     expect(log.endRow().events).toEqual([
       { kind: "flush", startMs: -30, endMs: 5 },
@@ -59,43 +67,43 @@ describe("EventLog", () => {
     ]);
     log.beginRow(time.now());
     time.spend(2 * MS);
-    say(end(2, undefined, "merge"));
+    emit(createEndEvent(2, undefined, "merge"));
     expect(log.endRow().events).toEqual([
       { kind: "merge", startMs: -5, endMs: 2, detail: "segment 4" },
     ]);
   });
 
   test("keeps no events from between rows", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     log.beginRow(time.now());
     log.endRow();
-    say(begin(1));
-    say(end(1));
+    emit(createBeginEvent(1));
+    emit(createEndEvent(1));
     log.beginRow(time.now());
     expect(log.endRow()).toEqual({ events: [], dropped: 0 });
   });
 
   test("ignores a replaced engine's listener, and discards its unfinished events", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     log.beginRow(time.now());
-    say(begin(1));
-    const other = log.listen();
+    emit(createBeginEvent(1));
+    const emitFromNewEngine = log.listen();
     expect(log.open).toEqual([]);
-    say(end(1));
-    say(begin(2, "snapshot"));
-    other(begin(1, "merge"));
-    other(end(1, 5, "merge"));
+    emit(createEndEvent(1));
+    emit(createBeginEvent(2, "snapshot"));
+    emitFromNewEngine(createBeginEvent(1, "merge"));
+    emitFromNewEngine(createEndEvent(1, 5, "merge"));
     const events = [{ kind: "merge", startMs: 0, endMs: 0, bytes: 5 }];
     expect(log.endRow()).toEqual({ events, dropped: 0 });
   });
 
   test("merges 100,000 events into a bounded number without losing any", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     log.beginRow(time.now());
     for (let id = 0; id < 100_000; id++) {
-      say(begin(id, "stall"));
+      emit(createBeginEvent(id, "stall"));
       time.spend(0.1 * MS);
-      say(end(id, 1, "stall"));
+      emit(createEndEvent(id, 1, "stall"));
       time.spend(0.4 * MS);
     }
     expect(log.endedByKind).toEqual(new Map([["stall", 100_000]]));
@@ -111,18 +119,18 @@ describe("EventLog", () => {
   });
 
   test("drops and counts events that never end, so that memory stays bounded", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     log.beginRow(time.now());
-    for (let id = 0; id < 5000; id++) say(begin(id));
+    for (let id = 0; id < 5000; id++) emit(createBeginEvent(id));
     const { events, dropped } = log.endRow();
     expect(events.length + dropped).toBe(5000);
     expect(events.length).toBeLessThanOrEqual(256);
   });
 
   test("drops and counts an end event that has no begin event", () => {
-    const { time, log, say } = setUp();
+    const { time, log, say: emit } = setUp();
     log.beginRow(time.now());
-    say(end(77));
+    emit(createEndEvent(77));
     expect(log.endRow()).toEqual({ events: [], dropped: 1 });
   });
 });

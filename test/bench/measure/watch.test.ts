@@ -14,16 +14,16 @@ const MS = 1e6;
  * Creates a store that takes 1 ms per operation, emits a flush event after every 500th, and counts
  * its operations.
  */
-function tellingEngine(time: VirtualTime, say: (event: EngineEvent) => void) {
+function createEmittingEngine(time: VirtualTime, emit: (event: EngineEvent) => void) {
   let operations = 0;
   const map = new MapEngine({
     promises: false,
     before: () => {
       time.spend(MS);
       if (++operations % 500 !== 0) return;
-      say({ kind: "flush", phase: "begin", id: operations, detail: "memory" });
+      emit({ kind: "flush", phase: "begin", id: operations, detail: "memory" });
       time.spend(20 * MS);
-      say({ kind: "flush", phase: "end", id: operations, bytes: 4096 });
+      emit({ kind: "flush", phase: "end", id: operations, bytes: 4096 });
     },
   });
   const engine = map.asEngine() as Engine & { stats(): EngineStats };
@@ -34,20 +34,20 @@ function tellingEngine(time: VirtualTime, say: (event: EngineEvent) => void) {
   return engine;
 }
 
-function workload(records: number) {
+function createWorkload(records: number) {
   const overrides = [`recordcount=${records}`, "readproportion=1", "updateproportion=0"];
   return new CoreWorkload(resolveProperties([], [...overrides, "operationcount=100"]), {
     name: "test",
   });
 }
 
-async function watchedLoad(records: number, onState?: (state: LiveState) => void) {
+async function runWatchedLoad(records: number, onState?: (state: LiveState) => void) {
   const time = new VirtualTime();
   const watch = new Watch(time);
   watch.onState = onState;
   const options: RunOptions = {
-    engine: tellingEngine(time, watch.createEventListener()),
-    workload: workload(records),
+    engine: createEmittingEngine(time, watch.createEventListener()),
+    workload: createWorkload(records),
     phase: "load",
     offer: { kind: "closed" },
     clients: 1,
@@ -66,7 +66,7 @@ async function watchedLoad(records: number, onState?: (state: LiveState) => void
 
 describe("a phase with a Watch", () => {
   test("has events and samples on the same clock as its intervals", async () => {
-    const { outcome } = await watchedLoad(3000);
+    const { outcome } = await runWatchedLoad(3000);
     const { events, samples, samplingMs, eventsDropped } = outcome.watched!;
     expect(events).toHaveLength(6);
     expect(eventsDropped).toBeUndefined();
@@ -76,11 +76,11 @@ describe("a phase with a Watch", () => {
       expect(event.endMs! - event.startMs).toBeCloseTo(20, 1);
       expect(event.startMs).toBeGreaterThan(500 * (i + 1) + 20 * i - 1);
       // The interval that contains the event must show its 20 ms in the maximum latency.
-      const around = outcome.intervals.find(
+      const interval = outcome.intervals.find(
         ({ startMs, durationMs }) =>
           startMs <= event.startMs && event.startMs < startMs + durationMs,
       )!;
-      expect(around.latencyNs!.max).toBeGreaterThan(20 * MS);
+      expect(interval.latencyNs!.max).toBeGreaterThan(20 * MS);
     }
     expect(samples!.map(({ stats }) => stats.writes)[0]).toBe(0);
     expect(samples!.at(-1)).toMatchObject({ stats: { keys: 3000, writes: 3000 } });
@@ -90,7 +90,7 @@ describe("a phase with a Watch", () => {
 
   test("reports rates and background work to onState about once a second", async () => {
     const states: LiveState[] = [];
-    const { outcome } = await watchedLoad(3000, (state) => states.push(state));
+    const { outcome } = await runWatchedLoad(3000, (state) => states.push(state));
     expect(states.length).toBeGreaterThanOrEqual(2);
     expect(states.length).toBeLessThanOrEqual(4);
     const [first, second] = states as [LiveState, LiveState];
@@ -133,12 +133,12 @@ describe("a phase with a Watch", () => {
   });
 
   test("has samples for a scan pass too", async () => {
-    const { time, watch, options } = await watchedLoad(600);
+    const { time, watch, options } = await runWatchedLoad(600);
     const { signal } = options;
     const common = { engine: options.engine, clock: time, timer: time, signal, watch };
     const scanned = { gte: new Uint8Array() };
     const scan = options.engine.scan.bind(options.engine);
-    options.engine.scan = (given) => scan({ ...given, ...scanned });
+    options.engine.scan = (scanOptions) => scan({ ...scanOptions, ...scanned });
     const pass = { ...common, latency: true, reverse: false, limit: 600, expected: 600 };
     const outcome = await time.runUntil(runScanPass(pass));
     expect(outcome.operations).toBe(600);

@@ -4,12 +4,12 @@ import { throttleToCompactions } from "../../../bench/measure/without-debt.ts";
 import type { Engine } from "../../../engines/engine.ts";
 
 /** Creates an engine that reports compaction debt for the given number of `stats()` calls. */
-function engineWith(looks: number, compactsOnWrites = false) {
+function createEngineWithDebt(polls: number, compactsOnWrites = false) {
   const written: string[] = [];
-  let left = looks;
+  let remainingPolls = polls;
   const engine = {
     supports: { compactsOnWrites },
-    stats: () => ({ compactionDebtBytes: Math.max(0, left--) }),
+    stats: () => ({ compactionDebtBytes: Math.max(0, remainingPolls--) }),
     put: (key: Uint8Array) => void written.push(String.fromCharCode(...key)),
     get: () => written.length,
   } as unknown as Engine;
@@ -19,19 +19,19 @@ function engineWith(looks: number, compactsOnWrites = false) {
 const clock = { now: () => 0 };
 
 test("a write waits until there is no compaction debt, and copies its key first", async () => {
-  const { engine, written } = engineWith(3);
-  const waiting = throttleToCompactions(engine, systemTimer, clock);
+  const { engine, written } = createEngineWithDebt(3);
+  const throttled = throttleToCompactions(engine, systemTimer, clock);
   const key = Uint8Array.of(97);
-  const done = waiting.put(key, key);
+  const done = throttled.put(key, key);
   key[0] = 98;
-  expect([written.length, waiting.get(key)]).toEqual([0, 0]);
+  expect([written.length, throttled.get(key)]).toEqual([0, 0]);
   await done;
   expect(written).toEqual(["a"]);
-  expect(waiting.put(key, key)).toBeUndefined();
+  expect(throttled.put(key, key)).toBeUndefined();
   expect(written).toEqual(["a", "b"]);
 });
 
 test("an engine that compacts during writes is not throttled", () => {
-  const { engine } = engineWith(3, true);
+  const { engine } = createEngineWithDebt(3, true);
   expect(throttleToCompactions(engine, systemTimer, clock)).toBe(engine);
 });

@@ -3,14 +3,14 @@ import os from "node:os";
 import path from "node:path";
 import { expect, test } from "vitest";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
-import { planned } from "./plans.ts";
+import { planYamlLines } from "./plans.ts";
 
-const A = "workload: workloada";
+const WORKLOAD_A = "workload: workloada";
 const MIB = 2 ** 20;
-const sweep = ["repeat: 3", A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
+const SWEEP_LINES = ["repeat: 3", WORKLOAD_A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
 
 test("a one-line file plans one run of a standalone engine, with all defaults", async () => {
-  const { runs, leftOut } = await planned(A);
+  const { runs, leftOut } = await planYamlLines(WORKLOAD_A);
   expect(leftOut).toEqual([]);
   expect(runs).toEqual([
     {
@@ -40,7 +40,7 @@ test("a one-line file plans one run of a standalone engine, with all defaults", 
 
 test("a computed run has no store, and cannot be redirected to another database", async () => {
   const file = "placement: {strategy: random-tokens, tokens: [4, 16]}";
-  const { runs } = await planned(file);
+  const { runs } = await planYamlLines(file);
   expect(runs.map(({ factors }) => factors.tokens).toSorted()).toEqual([16, 4]);
   expect(runs.find(({ factors }) => factors.tokens === 4)).toMatchObject({
     target: "computed",
@@ -48,24 +48,28 @@ test("a computed run has no store, and cannot be redirected to another database"
     workload: { name: "placement", records: 0 },
     computed: { kind: "placement", strategy: "random-tokens", nodes: 30, tokens: 4, rings: 1 },
   });
-  const why = 'setting "workload" is missing';
+  const expectedError = 'setting "workload" is missing';
   for (const computing of [file, "detection: swim", "staleness: lnkd-disk"]) {
-    expect(() => parseExperiment(computing, "redis://a"), computing).toThrow(why);
+    expect(() => parseExperiment(computing, "redis://a"), computing).toThrow(expectedError);
   }
 });
 
 test("a memory limit applies only to targets that run in their own processes", async () => {
-  const { runs } = await planned(A, "target: [engine, process, processes]", "memory: [1MiB, 2MiB]");
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
+    "target: [engine, process, processes]",
+    "memory: [1MiB, 2MiB]",
+  );
   const found = runs.map(({ target, memoryBytes = 0 }) => `${target} ${memoryBytes / MIB}`);
-  const apart = ["engine 1", "engine 2", "processes 1", "processes 2"];
-  expect(found.toSorted()).toEqual([...apart.slice(0, 2), "process 0", ...apart.slice(2)]);
+  const limited = ["engine 1", "engine 2", "processes 1", "processes 2"];
+  expect(found.toSorted()).toEqual([...limited.slice(0, 2), "process 0", ...limited.slice(2)]);
   const { factors } = runs.find(({ target }) => target === "engine")!;
   expect(factors).toHaveProperty("memoryBytes");
 });
 
 test("a run omits settings that its target does not support", async () => {
-  const { runs } = await planned(
-    A,
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "target: [engine, process]",
     "load: {waitForCompactions: true}",
   );
@@ -85,8 +89,8 @@ test("a trace sets its own record and operation counts, and no other workload's"
   try {
     const file = path.join(dir, "a.csv");
     fs.writeFileSync(file, "operation,key,size\nget,a,\nset,b,9\nadd,c,9\n");
-    const plan = (more: string) => planned(`workload: {name: [trace, workloadc], ${more}}`);
-    const numbersOf = ({ runs }: Awaited<ReturnType<typeof planned>>) => {
+    const plan = (more: string) => planYamlLines(`workload: {name: [trace, workloadc], ${more}}`);
+    const getTraceCounts = ({ runs }: Awaited<ReturnType<typeof planYamlLines>>) => {
       const workloads = runs.map(({ workload }) => workload);
       const [{ records, operations, trace }, other] = workloads.toSorted((a, b) => {
         return a.name.localeCompare(b.name);
@@ -95,15 +99,18 @@ test("a trace sets its own record and operation counts, and no other workload's"
       return { records, operations, trace };
     };
     const all = { records: 1, trace: file };
-    expect(numbersOf(await plan(`trace: ${file}`))).toEqual({ ...all, operations: 3 });
-    expect(numbersOf(await plan(`trace: ${file}, time: 1s`))).toEqual({ ...all, operations: 0 });
+    expect(getTraceCounts(await plan(`trace: ${file}`))).toEqual({ ...all, operations: 3 });
+    expect(getTraceCounts(await plan(`trace: ${file}, time: 1s`))).toEqual({
+      ...all,
+      operations: 0,
+    });
   } finally {
     fs.rmSync(dir, { recursive: true });
   }
 });
 
 test("converts units, levels, data centres, loads and faults for the executor", async () => {
-  const { runs } = await planned(
+  const { runs } = await planYamlLines(
     "target: sim",
     "workload:",
     "  {name: workloadb, records: 1M, time: 2min, value: 1KiB, properties: {zeropadding: 4}}",
@@ -151,7 +158,7 @@ test("converts units, levels, data centres, loads and faults for the executor", 
 });
 
 test("a list yields one run per value, each labelled with its factors", async () => {
-  const { runs } = await planned(...sweep);
+  const { runs } = await planYamlLines(...SWEEP_LINES);
   expect(runs.length).toBe(27);
   const factors = new Set(runs.map((run) => JSON.stringify(run.factors)));
   expect([...factors].sort()).toEqual(
@@ -160,16 +167,16 @@ test("a list yields one run per value, each labelled with its factors", async ()
 });
 
 test("runs with different warm-ups are not repeats of each other", async () => {
-  const { runs } = await planned("workload: {name: workloada, warmup: [0, 100]}");
+  const { runs } = await planYamlLines("workload: {name: workloada, warmup: [0, 100]}");
   expect(runs.map(({ factors }) => factors.warmupOperations).toSorted()).toEqual([0, 100]);
 });
 
 test("engine settings accept lists too, and varying ones become factors", async () => {
-  const own = "engine: [lsm, {name: lsm, memtableBytes: [1MiB, 4MiB], tiered: true}]";
-  const { runs, leftOut } = await planned(A, own, "cache: [4MiB, 32MiB]");
-  const told = [...runs].sort((a, b) => a.index - b.index);
+  const engineLine = "engine: [lsm, {name: lsm, memtableBytes: [1MiB, 4MiB], tiered: true}]";
+  const { runs, leftOut } = await planYamlLines(WORKLOAD_A, engineLine, "cache: [4MiB, 32MiB]");
+  const sorted = [...runs].sort((a, b) => a.index - b.index);
   const small = { memtableBytes: MIB, tiered: true };
-  expect(told.map(({ engineSettings, factors }) => [engineSettings, factors])).toEqual([
+  expect(sorted.map(({ engineSettings, factors }) => [engineSettings, factors])).toEqual([
     [{}, { cacheBytes: 4 * MIB }],
     [{}, { cacheBytes: 32 * MIB }],
     [small, { "lsm.memtableBytes": MIB, cacheBytes: 4 * MIB }],
@@ -183,8 +190,8 @@ test("engine settings accept lists too, and varying ones become factors", async 
 });
 
 test("an invalid combination is skipped with a reason if other ones are valid", async () => {
-  const { runs, leftOut } = await planned(
-    A,
+  const { runs, leftOut } = await planYamlLines(
+    WORKLOAD_A,
     "keyspace: {n: [1, 3]}",
     "consistency: {r: [1, 2], w: 1}",
   );
@@ -201,19 +208,25 @@ test("an invalid combination is skipped with a reason if other ones are valid", 
 
 test("equivalent combinations run only once", async () => {
   const quorums = "consistency: {r: [1, 2], w: [1, 2]}";
-  const votes = ["durability: group", "keyspace: {conflicts: [dvv, linearizable]}", quorums];
-  expect((await planned(A, ...votes)).runs.length).toBe(4 + 1);
-  expect((await planned(A, "target: [engine, process]", quorums)).runs.length).toBe(1 + 4);
-  expect((await planned("workload: [workloada, workloada]")).runs.length).toBe(1);
+  const linearizableLines = [
+    "durability: group",
+    "keyspace: {conflicts: [dvv, linearizable]}",
+    quorums,
+  ];
+  expect((await planYamlLines(WORKLOAD_A, ...linearizableLines)).runs.length).toBe(4 + 1);
+  expect((await planYamlLines(WORKLOAD_A, "target: [engine, process]", quorums)).runs.length).toBe(
+    1 + 4,
+  );
+  expect((await planYamlLines("workload: [workloada, workloada]")).runs.length).toBe(1);
 });
 
 test("a setting that only some entries have becomes a factor", async () => {
-  const { runs } = await planned(
-    A,
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "load: [{clients: 1}, {rate: 500}, {highest: {p99: 5ms, from: 9}}]",
   );
-  const told = [...runs].sort((a, b) => a.index - b.index).map(({ factors }) => factors);
-  expect(told).toEqual([
+  const sorted = [...runs].sort((a, b) => a.index - b.index).map(({ factors }) => factors);
+  expect(sorted).toEqual([
     { clients: 1 },
     { clients: 16, rate: 500 },
     { clients: 16, rate: "highest with p99 under 5 ms" },
@@ -222,7 +235,7 @@ test("a setting that only some entries have becomes a factor", async () => {
 });
 
 test("each repeat runs every setting once, in a different order", async () => {
-  const { runs } = await planned(...sweep);
+  const { runs } = await planYamlLines(...SWEEP_LINES);
   const rounds = [0, 9, 18].map((from) => runs.slice(from, from + 9));
   rounds.forEach((round, i) => {
     expect(new Set(round.map(({ repeat }) => repeat))).toEqual(new Set([i + 1]));
@@ -234,24 +247,26 @@ test("each repeat runs every setting once, in a different order", async () => {
 });
 
 test("the file's seed determines the order of the runs and a distinct seed for each", async () => {
-  const { runs } = await planned("seed: 5", ...sweep);
-  expect((await planned("seed: 5", ...sweep)).runs).toEqual(runs);
+  const { runs } = await planYamlLines("seed: 5", ...SWEEP_LINES);
+  expect((await planYamlLines("seed: 5", ...SWEEP_LINES)).runs).toEqual(runs);
   expect(new Set(runs.map(({ seed }) => seed)).size).toBe(27);
-  const others = (await planned("seed: 6", ...sweep)).runs;
+  const others = (await planYamlLines("seed: 6", ...SWEEP_LINES)).runs;
   expect(others.map(({ index }) => index)).not.toEqual(runs.map(({ index }) => index));
   expect(others.map(({ seed }) => seed)).not.toEqual(runs.map(({ seed }) => seed));
 });
 
 test("parts are separate experiments in one plan, and inherit top-level settings", async () => {
-  const { runs } = await planned(
-    A,
+  const { runs } = await planYamlLines(
+    WORKLOAD_A,
     "repeat: 2",
     "parts:",
     "  engines: {engine: [lsm, hashlog]}",
     "  quorums: {target: sim, repeat: 1, consistency: {r: [1, 2], w: 2}}",
   );
-  const told = [...runs].sort((a, b) => a.index - b.index).map((run) => [run.repeat, run.factors]);
-  expect(told).toEqual([
+  const sorted = [...runs]
+    .sort((a, b) => a.index - b.index)
+    .map((run) => [run.repeat, run.factors]);
+  expect(sorted).toEqual([
     [1, { part: "engines", engine: "lsm" }],
     [2, { part: "engines", engine: "lsm" }],
     [1, { part: "engines", engine: "hashlog" }],
@@ -262,7 +277,7 @@ test("parts are separate experiments in one plan, and inherit top-level settings
 });
 
 test("a run across data centres is serialised as in existing journals", async () => {
-  const plan = await planned(
+  const plan = await planYamlLines(
     "target: sim",
     "engine: memory",
     "cluster: {nodes: {eu: 3, us: 3}, wan: 40ms}",
@@ -280,24 +295,30 @@ test("a run across data centres is serialised as in existing journals", async ()
     '"workload":{"name":"write-read","records":300,"operations":2000,"warmupOperations":100,' +
     '"valueBytes":100,"properties":{}},"clients":16,"offer":{"kind":"closed"},"faults":[],' +
     '"factors":{}}';
-  expect(plan.runs.map((each) => JSON.stringify(each))).toEqual([run]);
+  expect(plan.runs.map((plannedRun) => JSON.stringify(plannedRun))).toEqual([run]);
 });
 
 test("identical entries with different names are separate runs", async () => {
-  const stores = await planned(A, "store: [{start: redis, as: one}, {start: redis, as: other}]");
+  const stores = await planYamlLines(
+    WORKLOAD_A,
+    "store: [{start: redis, as: one}, {start: redis, as: other}]",
+  );
   expect(stores.runs.map(({ as }) => as).toSorted()).toEqual(["one", "other"]);
-  const loads = await planned(A, "load: [{as: one, clients: 2}, {as: other, clients: 2}]");
+  const loads = await planYamlLines(
+    WORKLOAD_A,
+    "load: [{as: one, clients: 2}, {as: other, clients: 2}]",
+  );
   expect(loads.runs.map(({ factors }) => factors.load).toSorted()).toEqual(["one", "other"]);
 });
 
 test("an entry's name replaces its settings as a factor, unless that is ambiguous", async () => {
-  const factorsWith = async (load: string) => {
-    const { runs } = await planned(A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
+  const listFactorNames = async (load: string) => {
+    const { runs } = await planYamlLines(WORKLOAD_A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
     return new Set(runs.flatMap(({ factors }) => Object.keys(factors)));
   };
   const named = "{as: one, clients: 2}, {as: other, clients: 4}";
-  expect(await factorsWith(named)).toEqual(new Set(["cacheBytes", "load"]));
+  expect(await listFactorNames(named)).toEqual(new Set(["cacheBytes", "load"]));
   const all = new Set(["cacheBytes", "clients", "load"]);
-  expect(await factorsWith(`${named}, {clients: 8}`)).toEqual(all);
-  expect(await factorsWith("{as: one, clients: [2, 4]}")).toEqual(all);
+  expect(await listFactorNames(`${named}, {clients: 8}`)).toEqual(all);
+  expect(await listFactorNames("{as: one, clients: [2, 4]}")).toEqual(all);
 });

@@ -7,16 +7,16 @@ import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import type { Capabilities } from "../../../engines/engine.ts";
 import { LOGGED_CAPABILITIES } from "../../../engines/storage/record.ts";
 
-const ALL = LOGGED_CAPABILITIES;
+const ALL_CAPABILITIES = LOGGED_CAPABILITIES;
 
 const ENGINES = new Map<string, Capabilities>([
-  ["lsm", ALL],
-  ["hashlog", ALL],
-  ["memory", ALL],
-  ["lmdb", { ...ALL, durability: ["memory", "group"] }],
-  ["null", { ...ALL, persistent: false }],
+  ["lsm", ALL_CAPABILITIES],
+  ["hashlog", ALL_CAPABILITIES],
+  ["memory", ALL_CAPABILITIES],
+  ["lmdb", { ...ALL_CAPABILITIES, durability: ["memory", "group"] }],
+  ["null", { ...ALL_CAPABILITIES, persistent: false }],
 ]);
 
-export async function planned(...lines: readonly string[]) {
+export async function planYamlLines(...lines: readonly string[]) {
   return planRuns(parseExperiment(lines.join("\n")), ENGINES, os.tmpdir());
 }

@@ -11,7 +11,7 @@ const root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-modules-"));
 afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 /** Writes the files to a new directory, and returns the path of the first file. */
-function write(files: Readonly<Record<string, string>>): string {
+function writeFiles(files: Readonly<Record<string, string>>): string {
   const dir = fs.mkdtempSync(path.join(root, "files-"));
   for (const [name, text] of Object.entries(files)) {
     fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
@@ -39,12 +39,12 @@ test.each([
   ['import "a.ts"; await import("./missing.ts"); await import(name);', undefined],
   ['import "./a.ts"; this does not parse (', undefined],
 ])("%j imports %s", (text, imported) => {
-  const entry = write({ "mine.ts": text, "a.ts": "", "b.json": "{}", "c/index.js": "" });
+  const entry = writeFiles({ "mine.ts": text, "a.ts": "", "b.json": "{}", "c/index.js": "" });
   expect(listImports(entry)).toEqual(imported === undefined ? [] : [imported]);
 });
 
 test("follows imports through parent directories and cycles without executing them", () => {
-  const entry = write({
+  const entry = writeFiles({
     "src/mine.mjs": 'import "../lib/a.mjs"; throw new Error("executed");',
     "lib/a.mjs": 'import "./b.mjs"; import "../src/mine.mjs";',
     "lib/b.mjs": 'import "./a.mjs";',
@@ -52,11 +52,14 @@ test("follows imports through parent directories and cycles without executing th
   expect(listImports(entry)).toEqual(["../lib/a.mjs", "../lib/b.mjs"]);
   expect(readModule(pathToFileURL(entry).href)).toHaveLength(3);
   const relative = readModule(path.relative("", entry));
-  expect(relative.filter((each) => path.isAbsolute(each.path))).toEqual([]);
+  expect(relative.filter((file) => path.isAbsolute(file.path))).toEqual([]);
 });
 
 test("the imports of a symbolic link are resolved relative to its target", () => {
-  const target = write({ "mine.mjs": 'import "./a.mjs"; import "./self/mine.mjs";', "a.mjs": "1" });
+  const target = writeFiles({
+    "mine.mjs": 'import "./a.mjs"; import "./self/mine.mjs";',
+    "a.mjs": "1",
+  });
   fs.symlinkSync(".", path.join(target, "../self"));
   const link = path.join(root, "link.mjs");
   fs.symlinkSync(target, link);
@@ -64,12 +67,12 @@ test("the imports of a symbolic link are resolved relative to its target", () =>
 });
 
 test("a module without imports has the same hash as in earlier journals", () => {
-  const engine = write({ "mine.mjs": "export {};" });
+  const engine = writeFiles({ "mine.mjs": "export {};" });
   expect(hashCode([{ engine }])).toEqual([{ path: engine, sha256: computeSha256("export {};") }]);
 });
 
 test("a store adapter and its imports are hashed as code of its runs", () => {
-  const adapter = write({ "adapter.mjs": 'import "./a.mjs";', "a.mjs": "1" });
+  const adapter = writeFiles({ "adapter.mjs": 'import "./a.mjs";', "a.mjs": "1" });
   const run = {
     engine: "lsm",
     engineSettings: {},

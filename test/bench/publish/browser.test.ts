@@ -20,18 +20,18 @@ test.skipIf(CHROMIUM === undefined)(
     const errors: string[] = [];
     page.on("console", (message) => errors.push(message.text()));
     page.on("pageerror", ({ message }) => errors.push(message));
-    const urlOf = (name: string) => pathToFileURL(path.join(site.dir, name)).href;
-    const leaders = () => page.locator("tbody tr:visible b").allTextContents();
-    await page.goto(urlOf("index.html"));
-    expect(await leaders()).toEqual(["lmdb", "lsm"]);
+    const toPageUrl = (name: string) => pathToFileURL(path.join(site.dir, name)).href;
+    const listLeaders = () => page.locator("tbody tr:visible b").allTextContents();
+    await page.goto(toPageUrl("index.html"));
+    expect(await listLeaders()).toEqual(["lmdb", "lsm"]);
     await page.selectOption("select[name=leads]", "lsm");
     await page.getByText("1 of 2").waitFor();
     expect(page.url()).toMatch(/#leads=lsm$/);
     await page.reload();
-    expect(await leaders()).toEqual(["lsm"]);
+    expect(await listLeaders()).toEqual(["lsm"]);
     await page.setViewportSize({ width: 390, height: 800 });
-    for (const name of Object.keys(site.files()).filter((each) => each.endsWith(".html"))) {
-      await page.goto(urlOf(name));
+    for (const name of Object.keys(site.fileCount()).filter((file) => file.endsWith(".html"))) {
+      await page.goto(toPageUrl(name));
       expect(await page.evaluate("document.documentElement.scrollWidth"), name).toBe(390);
     }
     expect(errors).toEqual([]);

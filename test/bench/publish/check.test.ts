@@ -5,19 +5,19 @@ import { checkContribution } from "../../../bench/publish/check.ts";
 import type { Choice, OrderedPair } from "../../../reports/model/choice.ts";
 import { parsePublished } from "../../../reports/model/published.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
-import { repeatFirstStarts } from "../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../support/repeated-trials.ts";
 import { newDir } from "../cli/new-dir.ts";
 import { cli } from "../cli/run-cli.ts";
-import { resultOf, TestSite } from "./results.ts";
+import { createSiteResult, TestSite } from "./results.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-const SOUND = resultOf({ day: 1 });
+const VALID_RESULT = createSiteResult({ day: 1 });
 
 function withRow(change: (row: Row) => Partial<Row>): Result {
   return {
-    ...SOUND,
-    rows: SOUND.rows.map((row, i) => (i === 1 ? { ...row, ...change(row) } : row)),
+    ...VALID_RESULT,
+    rows: VALID_RESULT.rows.map((row, i) => (i === 1 ? { ...row, ...change(row) } : row)),
   };
 }
 
@@ -34,7 +34,7 @@ const WRITTEN = { userBytesWritten: 100, bytesWritten: { log: 200, table: 100 } 
 const PAIR: OrderedPair = { faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [90, 110] };
 
 /** Creates a result of `choose` that is valid, except for the effect of the given fields. */
-function chosen(over: Partial<Choice>): Result {
+function createChoiceResult(overrides: Partial<Choice>): Result {
   const rows = Object.entries({ lsm: 200_018, lmdb: 100_009 }).map(([engine, opsPerSec]) => {
     return { engine, opsPerSec };
   });
@@ -43,19 +43,23 @@ function chosen(over: Partial<Choice>): Result {
     answer: { engines: ["lsm"], text: "" },
     rows,
     pairs: [PAIR],
-    ...over,
+    ...overrides,
   };
-  return { ...SOUND, choices: { workloada: choice } };
+  return { ...VALID_RESULT, choices: { workloada: choice } };
 }
 
 test("accepts a valid choice, and ranks tuned settings only if they were confirmed", async () => {
   const site = new TestSite(newDir());
-  await site.add({ day: 1, over: { choices: chosen({}).choices } });
+  await site.add({ day: 1, over: { choices: createChoiceResult({}).choices } });
   expect(site.text("index.html")).toContain(
     "lsm ahead of lmdb high confidence: 2.00 x lmdb (1.90 to 2.10)",
   );
   const answer = { text: "The defaults are as good.", about: [], others: [], proved: [] };
-  await site.add({ day: 2, cpuModel: "Other", over: { choices: chosen({}).choices, answer } });
+  await site.add({
+    day: 2,
+    cpuModel: "Other",
+    over: { choices: createChoiceResult({}).choices, answer },
+  });
   expect(site.text("index.html")).toMatch(/Slow CPU.* high confidence: .*Other.* not ranked/);
 });
 
@@ -64,8 +68,8 @@ test.each([
   ["ycsb", "workloadf"],
 ])("real rows of %s %s pass the check", async (suite, benchmark) => {
   const dir = newDir();
-  const words = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
-  await cli("engines", "--engines", "hashlog", ...words, "--out", dir);
+  const args = ["--suite", suite, "--benchmarks", benchmark, "--records", "2000"];
+  await cli("engines", "--engines", "hashlog", ...args, "--out", dir);
   expect(await cli("publish", "--check", dir)).toMatchObject({ exit: 0 });
 });
 
@@ -76,26 +80,41 @@ test.each<[string, unknown]>([
   ["ns in its histogram", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, p50: 9 } }))],
   ["unequal settings: lsm, workloada, run 2 has cache 1", withRow(() => ({ cacheBytes: 2 ** 30 }))],
   ["durability memory, but os was requested", withRow(() => ({ durability: "memory" }))],
-  ['but its rows give "fails"', { ...SOUND, claims: [CLAIM] }],
-  ["but its rows give 0.5", { ...SOUND, claims: [{ ...CLAIM, measured: 2 }] }],
+  ['but its rows give "fails"', { ...VALID_RESULT, claims: [CLAIM] }],
+  ["but its rows give 0.5", { ...VALID_RESULT, claims: [{ ...CLAIM, measured: 2 }] }],
   [
     "the recommendation for workloada: lmdb is listed with 300000",
-    { ...SOUND, choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } } },
+    {
+      ...VALID_RESULT,
+      choices: { workloada: { ...CHOICE, rows: [{ engine: "lmdb", opsPerSec: 3e5 }] } },
+    },
   ],
-  ["it names lmdb, but its rows give lsm", chosen({ answer: { engines: ["lmdb"], text: "" } })],
-  ["is narrower than its rows allow", chosen({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] })],
-  ["that lmdb is faster", chosen({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] })],
-  ["are equally fast", chosen({ pairs: [], equal: [["lsm", "lmdb"]] })],
-  ["it compares 0 pairs of stores, expected 1", chosen({ pairs: [] })],
+  [
+    "it names lmdb, but its rows give lsm",
+    createChoiceResult({ answer: { engines: ["lmdb"], text: "" } }),
+  ],
+  [
+    "is narrower than its rows allow",
+    createChoiceResult({ pairs: [{ ...PAIR, ciPercent: [101, 102] }] }),
+  ],
+  [
+    "that lmdb is faster",
+    createChoiceResult({ pairs: [{ ...PAIR, faster: "lmdb", slower: "lsm" }] }),
+  ],
+  ["are equally fast", createChoiceResult({ pairs: [], equal: [["lsm", "lmdb"]] })],
+  ["it compares 0 pairs of stores, expected 1", createChoiceResult({ pairs: [] })],
   ["mean is 9 ns", withRow(({ latencyNs }) => ({ latencyNs: { ...latencyNs!, mean: 9 } }))],
   ["but the byte counts give", withRow(() => ({ stats: { ...WRITTEN, writeAmplification: 2 } }))],
   ["is missing the number of successful operations", withRow(() => ({ succeeded: undefined }))],
-  ["appears twice", { ...SOUND, rows: [...SOUND.rows, SOUND.rows[0]] }],
-  ['"undecided", but its rows give', { ...SOUND, claims: [{ ...CLAIM, verdict: "undecided" }] }],
-  ["not a measurement of a store", { ...SOUND, kind: "sim" }],
-  ["it has schemaVersion 7", { ...SOUND, schemaVersion: 7 }],
+  ["appears twice", { ...VALID_RESULT, rows: [...VALID_RESULT.rows, VALID_RESULT.rows[0]] }],
+  [
+    '"undecided", but its rows give',
+    { ...VALID_RESULT, claims: [{ ...CLAIM, verdict: "undecided" }] },
+  ],
+  ["not a measurement of a store", { ...VALID_RESULT, kind: "sim" }],
+  ["it has schemaVersion 7", { ...VALID_RESULT, schemaVersion: 7 }],
   ["rows[1].run", withRow(() => ({ run: 0 }))],
-  ["it has no rows", { ...SOUND, rows: [] }],
+  ["it has no rows", { ...VALID_RESULT, rows: [] }],
 ])("rejects an inconsistent result with the cause: %s", async (cause, document) => {
   const site = new TestSite(newDir());
   const file = site.save(document);
@@ -131,7 +150,10 @@ test("detects a change to any number in a contribution", async () => {
 test("lists what a valid result is missing; its code is neither stored nor rerun", async () => {
   const site = new TestSite(newDir());
   const modules = [{ path: "./mine.ts", sha256: "00", code: "the code itself" }];
-  const address = await site.add({ day: 1, over: { modules, rows: SOUND.rows.slice(0, 2) } });
+  const address = await site.add({
+    day: 1,
+    over: { modules, rows: VALID_RESULT.rows.slice(0, 2) },
+  });
   expect(site.read(`data/${address}.json`)).not.toMatch(/the code itself|Histogram|intervals/);
   const { exit, out } = await site.run("--check", "--json");
   expect([exit, JSON.parse(out).results]).toMatchObject([
@@ -151,9 +173,9 @@ test("a real result is valid, and rerunning its published file counts as a repea
   const dir = newDir();
   const site = new TestSite(dir);
   const [first, second] = [path.join(dir, "first"), path.join(dir, "second")];
-  repeatFirstStarts();
-  const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
-  await cli("choose", ...words, "--dir", path.join(dir, "data"), "--out", first);
+  repeatFirstTrials();
+  const args = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "lmdb"];
+  await cli("choose", ...args, "--dir", path.join(dir, "data"), "--out", first);
   const [{ address }] = JSON.parse((await site.run(first, "--json")).out).results;
   await cli("run", path.join(site.dir, "data", `${address}.json`), "--out", second);
   const [again] = JSON.parse((await site.run(second, "--json")).out).results;

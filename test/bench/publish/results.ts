@@ -8,7 +8,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 import { cli } from "../cli/run-cli.ts";
 
-export interface Measured {
+export interface SiteResultOptions {
   /** The day of the month, in January 2026. */
   readonly day: number;
   /** Thousands of operations per second, by engine. */
@@ -22,15 +22,15 @@ export interface Measured {
 const ROW = makeRow({ intervals: 2 });
 
 /** Creates a result with three runs per engine, whose rates differ by 1 %. */
-export function resultOf(measured: Measured): Result {
-  const { day, rates = { lsm: 200, lmdb: 100 }, version = "1.0.0", over } = measured;
-  const { cpuModel = "Slow CPU", benchmark = "workloada" } = measured;
+export function createSiteResult(options: SiteResultOptions): Result {
+  const { day, rates = { lsm: 200, lmdb: 100 }, version = "1.0.0", over } = options;
+  const { cpuModel = "Slow CPU", benchmark = "workloada" } = options;
   const rows = Object.entries(rates).flatMap(([engine, thousands]) => {
     return [1, 2, 3].map((run): Row => {
       const opsPerSec = thousands * (980.123 + 10 * run);
       const elapsedNs = Math.round((1e9 * ROW.operations) / opsPerSec);
-      const figures = { opsPerSec, elapsedNs, succeeded: ROW.operations };
-      return { ...ROW, ...figures, engine, engineVersion: version, benchmark, run };
+      const metrics = { opsPerSec, elapsedNs, succeeded: ROW.operations };
+      return { ...ROW, ...metrics, engine, engineVersion: version, benchmark, run };
     });
   });
   const startedAt = new Date(Date.UTC(2026, 0, day)).toISOString();
@@ -49,27 +49,27 @@ export function resultOf(measured: Measured): Result {
  */
 export class TestSite {
   readonly dir: string;
-  readonly #room: string;
-  #files = 0;
+  readonly #tempDir: string;
+  #fileCount = 0;
 
-  constructor(room: string) {
-    this.#room = room;
-    this.dir = path.join(room, "site");
+  constructor(tempDir: string) {
+    this.#tempDir = tempDir;
+    this.dir = path.join(tempDir, "site");
   }
 
   save(document: unknown): string {
-    const file = path.join(this.#room, `result-${++this.#files}.json`);
+    const file = path.join(this.#tempDir, `result-${++this.#fileCount}.json`);
     fs.writeFileSync(file, JSON.stringify(document));
     return file;
   }
 
-  run(...words: string[]) {
-    return cli("publish", "--to", this.dir, ...words);
+  run(...args: string[]) {
+    return cli("publish", "--to", this.dir, ...args);
   }
 
   /** Publishes a generated result, and returns its address on the site. */
-  async add(measured: Measured, ...flags: string[]): Promise<string> {
-    const result = resultOf(measured);
+  async add(options: SiteResultOptions, ...flags: string[]): Promise<string> {
+    const result = createSiteResult(options);
     const { exit, err } = await this.run(this.save(result), ...flags);
     if (exit !== 0) throw new Error(err);
     return getResultAddress(result);
@@ -88,11 +88,11 @@ export class TestSite {
   }
 
   /** Returns the contents of each file by path, except for the build cache `.built.json`. */
-  files(): Record<string, string> {
+  fileCount(): Record<string, string> {
     const found = fs.readdirSync(this.dir, { recursive: true, withFileTypes: true });
-    const files = found.filter((each) => each.isFile() && each.name !== ".built.json");
-    const names = files.map((each) =>
-      path.relative(this.dir, path.join(each.parentPath, each.name)),
+    const files = found.filter((entry) => entry.isFile() && entry.name !== ".built.json");
+    const names = files.map((entry) =>
+      path.relative(this.dir, path.join(entry.parentPath, entry.name)),
     );
     return Object.fromEntries(names.sort().map((name) => [name, this.read(name)]));
   }

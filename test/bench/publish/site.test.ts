@@ -9,27 +9,27 @@ import { getRingbenchVersion } from "../../../bench/system/package-info.ts";
 import { getResultAddress } from "../../../reports/analysis/address.ts";
 import { formatPublishedResult } from "../../../reports/files/published-text.ts";
 import { hashJsonValue } from "../../../reports/model/digest.ts";
-import { changedEngine } from "../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../support/changed-engine.ts";
 import { runProgram } from "../../support/run-program.ts";
 import { newDir } from "../cli/new-dir.ts";
 import { cli } from "../cli/run-cli.ts";
-import { resultOf, TestSite } from "./results.ts";
+import { createSiteResult, TestSite } from "./results.ts";
 
-const newSite = () => new TestSite(newDir());
+const createSite = () => new TestSite(newDir());
 
-function questionPages(site: TestSite): string[] {
-  return Object.keys(site.files()).filter((name) => name.startsWith("q/"));
+function listQuestionPages(site: TestSite): string[] {
+  return Object.keys(site.fileCount()).filter((name) => name.startsWith("q/"));
 }
 
 test("adding a result changes only its pages and the lists, and moves no page", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 });
-  const [question] = questionPages(site);
+  const [question] = listQuestionPages(site);
   await site.add({ day: 2, cpuModel: "Fast CPU" });
   await site.add({ day: 3, benchmark: "workloadb" });
-  const before = site.files();
+  const before = site.fileCount();
   const address = await site.add({ day: 4, version: "2.0.0" });
-  const after = site.files();
+  const after = site.fileCount();
   expect(Object.keys(after).filter((name) => after[name] !== before[name])).toEqual([
     ...["all.csv", "answers.html", `data/${address}.json`, "index.html"],
     ...[question, `r/${address}.html`, "results.html"],
@@ -38,26 +38,25 @@ test("adding a result changes only its pages and the lists, and moves no page", 
   // The address of a result must stay the same in every release.
   expect(address).toBe("2026-01-04-6c4fc32493");
   await site.run();
-  expect(site.files()).toEqual(after);
+  expect(site.fileCount()).toEqual(after);
 });
 
 test("Git tracks only results and settings, which suffice to rebuild the site", async () => {
-  const site = newSite();
+  const site = createSite();
   const address = await site.add({ day: 1 });
-  const before = site.files();
-  const git = (...words: string[]) =>
-    execFileSync("git", words, { cwd: site.dir, encoding: "utf8" });
+  const before = site.fileCount();
+  const git = (...args: string[]) => execFileSync("git", args, { cwd: site.dir, encoding: "utf8" });
   git("init", "-q");
   git("add", ".");
   expect(git("ls-files")).toBe(`.gitignore\ndata/${address}.json\nsite.json\n`);
   git("clean", "-xdfq");
   fs.rmSync(path.join(site.dir, ".git"), { recursive: true });
   await site.run();
-  expect(site.files()).toEqual(before);
+  expect(site.fileCount()).toEqual(before);
 });
 
 test("the index shows each machine's leader, the confidence and the publisher", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 }, "--by", "Ada", "--maker-of", "lsm");
   await site.add({ day: 2, cpuModel: "Fast CPU", rates: { lsm: 300, lmdb: 301 } });
   const index = site.text("index.html");
@@ -71,16 +70,16 @@ test("the index shows each machine's leader, the confidence and the publisher", 
 });
 
 test("results whose configs differ in traffic get separate question pages", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1, over: { config: { traffic: "80 % reads", engines: ["a"] } } });
   await site.add({ day: 2, over: { config: { traffic: "80 % reads", engines: ["b"] } } });
-  expect(questionPages(site)).toHaveLength(1);
+  expect(listQuestionPages(site)).toHaveLength(1);
   await site.add({ day: 3, over: { config: { traffic: "20 % reads" } } });
-  expect(questionPages(site)).toHaveLength(2);
+  expect(listQuestionPages(site)).toHaveLength(2);
 });
 
 test("a leader stays listed when a later result omits it; old versions are marked", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1, version: "1.9.0", rates: { best: 900, lsm: 200, lmdb: 100 } });
   await site.add({ day: 2, version: "1.9.0" });
   expect(site.text("index.html")).toMatch(/lsm ahead of lmdb .* best ahead of lsm, lmdb/);
@@ -91,8 +90,8 @@ test("a leader stays listed when a later result omits it; old versions are marke
 });
 
 test("ringbench versions are ordered by commit time, not by result date", async () => {
-  const site = newSite();
-  const { environment } = resultOf({ day: 1 });
+  const site = createSite();
+  const { environment } = createSiteResult({ day: 1 });
   for (const [day, month] of [2, 1].entries()) {
     const commit = {
       gitCommit: `abcdef${month}`,
@@ -102,22 +101,22 @@ test("ringbench versions are ordered by commit time, not by result date", async 
     await site.add({ day: day + 1, version: environment.ringbench, over });
   }
   expect(site.text("index.html")).toMatch(/lsm old: \S+\+abcdef1/);
-  expect(site.text(questionPages(site)[0]!)).toMatch(/abcdef1 to \S+abcdef2/);
+  expect(site.text(listQuestionPages(site)[0]!)).toMatch(/abcdef1 to \S+abcdef2/);
 });
 
 test("the version history shows where a store became slower", async () => {
-  const site = newSite();
+  const site = createSite();
   const results = Array.from({ length: 12 }, (_, i) => {
     const rates = { lsm: (i < 7 ? 200 : 150) + (i % 3), lmdb: 100 + (i % 2) };
-    return site.save(resultOf({ day: i + 1, version: `1.${i}.0`, rates }));
+    return site.save(createSiteResult({ day: i + 1, version: `1.${i}.0`, rates }));
   });
   await site.run(...results);
-  const changes = site.text(questionPages(site)[0]!).match(/\w+: [-+]\d+ %.*?and \S+/g);
+  const changes = site.text(listQuestionPages(site)[0]!).match(/\w+: [-+]\d+ %.*?and \S+/g);
   expect(changes).toEqual([expect.stringMatching(/^lsm: -25 %.* between 1\.6\.0 .* and 1\.7\.0$/)]);
 });
 
 test("a withdrawn or corrected result is unlisted, and its page gives the reason", async () => {
-  const site = newSite();
+  const site = createSite();
   const first = await site.add({ day: 1, rates: { wrong: 900, lmdb: 100 } });
   const second = await site.add({ day: 2 }, "--corrects", first, "--reason", "a busy disk");
   expect(site.text(`r/${first}.html`)).toMatch(new RegExp(`Corrected on .* a busy disk ${second}`));
@@ -138,7 +137,7 @@ test("a withdrawn or corrected result is unlisted, and its page gives the reason
 });
 
 test("repeats count once per other publisher, and disagreements are shown", async () => {
-  const site = newSite();
+  const site = createSite();
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   const again = (day: number, by: string, verdict: "holds" | "fails") => {
     const claims = [{ claim: "engine=lsm opsPerSec > engine=lmdb", verdict, unit: "times" }];
@@ -161,27 +160,30 @@ test.each([
   [{ lsm: 201 }, "1 repeat is inconclusive", "is inconclusive"],
 ])(
   "a repeat with rates %j marks both results in the lists and on their pages",
-  async (rates, mark, verb) => {
-    const site = newSite();
+  async (rates, mark, outcome) => {
+    const site = createSite();
     const repeats = await site.add({ day: 1 }, "--by", "Ada");
     // Use another machine, so that the index page lists both results.
     const again = { day: 2, rates, cpuModel: "Fast CPU" };
-    const compared = evaluateReproduction(resultOf({ day: 1 }), resultOf(again).rows);
+    const compared = evaluateReproduction(
+      createSiteResult({ day: 1 }),
+      createSiteResult(again).rows,
+    );
     const address = await site.add({ ...again, over: { repeats, ...compared } }, "--by", "Bob");
     for (const page of ["index.html", "results.html", `r/${repeats}.html`]) {
       expect(site.text(page)).toContain(`Ada ${mark}`);
     }
     for (const page of ["index.html", "results.html", `r/${address}.html`]) {
-      expect(site.text(page)).toContain(`Bob a repeat that ${verb}`);
+      expect(site.text(page)).toContain(`Bob a repeat that ${outcome}`);
     }
     expect(site.text(`r/${address}.html`)).toContain("Compared with the original");
   },
 );
 
 test("a repeat in the old format is compared pairwise once its original is added", async () => {
-  const site = newSite();
+  const site = createSite();
   const original = { day: 1, rates: { a: 900, b: 300, c: 100 } };
-  const repeats = getResultAddress(resultOf(original));
+  const repeats = getResultAddress(createSiteResult(original));
   const claims = [
     { claim: "engine=a opsPerSec > engine=c", verdict: "holds" as const, unit: "times" },
   ];
@@ -193,16 +195,16 @@ test("a repeat in the old format is compared pairwise once its original is added
 });
 
 test("a store with unusable runs is marked, and gets no rank, bar or chart line", async () => {
-  const site = newSite();
+  const site = createSite();
   for (const day of [1, 2]) {
     const measured = { day, rates: { blind: 900, lsm: 200, lmdb: 100 } };
-    const rows = resultOf(measured).rows.map((row) => {
+    const rows = createSiteResult(measured).rows.map((row) => {
       return row.engine === "blind" ? { ...row, incomparable: "it found no key" } : row;
     });
     await site.add({ ...measured, over: { rows } });
   }
   expect(site.text("index.html")).toContain("lsm ahead of lmdb not ranked: blind");
-  const page = questionPages(site)[0]!;
+  const page = listQuestionPages(site)[0]!;
   expect(site.text(page)).toMatch(/lsm first .* lmdb .* blind not comparable: it found no key/);
   expect(
     site
@@ -218,9 +220,9 @@ test("a store with unusable runs is marked, and gets no rank, bar or chart line"
 });
 
 test("a result stripped of details for size still shows that reads found nothing", async () => {
-  const site = newSite();
-  const one = resultOf({ day: 1, rates: { blind: 900, lsm: 200, lmdb: 100 } });
-  const rows = one.rows.map((row) => {
+  const site = createSite();
+  const template = createSiteResult({ day: 1, rates: { blind: 900, lsm: 200, lmdb: 100 } });
+  const rows = template.rows.map((row) => {
     const perOperation = row.perOperation.map((each) => {
       return row.engine === "blind" ? { ...each, returns: { NOT_FOUND: each.count } } : each;
     });
@@ -231,7 +233,7 @@ test("a result stripped of details for size still shows that reads found nothing
 });
 
 test("summaries cached by an earlier method version are rebuilt", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 });
   const built = JSON.parse(site.read(".built.json").replaceAll("2.00 times lmdb", "an old rule"));
   built.by = hashJsonValue([getRingbenchVersion(), JSON.parse(site.read("site.json"))]);
@@ -244,7 +246,7 @@ test.each([
   ["all its rows", { lsm: 200, lmdb: 100 }],
   ["some of its rows", { lsm: 201, lmdb: 100 }],
 ])("a result that copies %s from the original does not count as a repeat", async (_, rates) => {
-  const site = newSite();
+  const site = createSite();
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   const claims = [
     { claim: "engine=lsm opsPerSec > engine=lmdb", verdict: "holds", unit: "times" } as const,
@@ -258,23 +260,23 @@ test.each([
 });
 
 test("a retitled run is not added again, and one with changed values is rejected", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 });
-  const before = site.files();
-  const renamed = await site.run(site.save(resultOf({ day: 1, over: { title: "Mine" } })));
+  const before = site.fileCount();
+  const renamed = await site.run(site.save(createSiteResult({ day: 1, over: { title: "Mine" } })));
   expect(renamed).toMatchObject({ exit: 0, err: expect.stringContaining("already published") });
-  const sound = site.save(resultOf({ day: 2 }));
-  const faster = site.save(resultOf({ day: 1, rates: { lsm: 400, lmdb: 100 } }));
-  const refused = await site.run(sound, faster);
+  const valid = site.save(createSiteResult({ day: 2 }));
+  const faster = site.save(createSiteResult({ day: 1, rates: { lsm: 400, lmdb: 100 } }));
+  const refused = await site.run(valid, faster);
   expect(refused).toMatchObject({
     exit: 1,
     err: expect.stringContaining(`${faster}: the site already has`),
   });
-  expect(site.files()).toEqual(before);
+  expect(site.fileCount()).toEqual(before);
 });
 
 test("untrusted text is escaped in HTML and CSV", async () => {
-  const site = newSite();
+  const site = createSite();
   const text = `=<img src=x onerror="alert(1)"></style><script>`;
   const over = {
     title: text,
@@ -292,7 +294,7 @@ test("untrusted text is escaped in HTML and CSV", async () => {
   await site.add({ day: 1, ...named }, "--by", text);
   await site.add({ day: 2, ...named }, "--by", text);
   await site.run("--withdraw", await site.add({ day: 3, ...named }), "--reason", text);
-  for (const [name, page] of Object.entries(site.files())) {
+  for (const [name, page] of Object.entries(site.fileCount())) {
     if (name.endsWith(".html")) expect(page, name).not.toMatch(/<img|<script>/);
   }
   const cells: string[][] = parse(site.read("all.csv"));
@@ -300,14 +302,14 @@ test("untrusted text is escaped in HTML and CSV", async () => {
 });
 
 test("the index of a large site is at most 300 kB, and links to the full list", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 });
-  const one = resultOf({ day: 1 });
+  const template = createSiteResult({ day: 1 });
   for (let seed = 1; seed <= 30; seed++) {
     const rows = Array.from({ length: 30 }, (_, i) => {
-      return one.rows.map((row) => ({ ...row, benchmark: `${seed}-${i}` }));
+      return template.rows.map((row) => ({ ...row, benchmark: `${seed}-${i}` }));
     }).flat();
-    const result = { ...one, seed: 100 + seed, rows };
+    const result = { ...template, seed: 100 + seed, rows };
     const text = formatPublishedResult(result, { makerOf: [], licence: "CC-BY-4.0" });
     expect(Buffer.byteLength(text)).toBeLessThan(50_000);
     fs.writeFileSync(path.join(site.dir, "data", `${getResultAddress(result)}.json`), text);
@@ -322,30 +324,30 @@ test("the index of a large site is at most 300 kB, and links to the full list", 
 });
 
 test("a directory with foreign pages is left unchanged", async () => {
-  const site = newSite();
+  const site = createSite();
   fs.mkdirSync(site.dir);
   fs.writeFileSync(path.join(site.dir, "index.html"), "mine");
-  const { exit } = await site.run(site.save(resultOf({ day: 1 })));
-  expect([exit, site.files()]).toEqual([64, { "index.html": "mine" }]);
+  const { exit } = await site.run(site.save(createSiteResult({ day: 1 })));
+  expect([exit, site.fileCount()]).toEqual([64, { "index.html": "mine" }]);
 });
 
 test("an engine that is not built in is marked wherever the site lists it", async () => {
-  const site = newSite();
-  const module = changedEngine(newDir(), "rocksdb", "{}");
+  const site = createSite();
+  const module = writeEngineVariant(newDir(), "rocksdb", "{}");
   const out = path.join(newDir(), "out");
   const sizes = ["--benchmarks", "fillseq", "--records", "100", "--warmup", "0"];
   await cli("engines", "--engines", `memory,${module}`, ...sizes, "--out", out);
   expect(await site.run(out)).toMatchObject({ exit: 0 });
   const stores = parse(site.read("all.csv"), { columns: true }) as { store: string }[];
   expect(stores.map(({ store }) => store)).toEqual(["memory", "rocksdb (not built in)"]);
-  expect(site.text(questionPages(site)[0]!)).toContain("rocksdb (not built in)");
+  expect(site.text(listQuestionPages(site)[0]!)).toContain("rocksdb (not built in)");
 });
 
 test("a second publisher is refused while one is writing, and changes nothing", async () => {
-  const site = newSite();
+  const site = createSite();
   await site.add({ day: 1 });
-  const before = site.files();
-  const second = site.save(resultOf({ day: 2 }));
+  const before = site.fileCount();
+  const second = site.save(createSiteResult({ day: 2 }));
   const ended = new Site(site.dir).update(() =>
     runProgram(".", "publish", second, "--to", site.dir),
   );
@@ -353,12 +355,12 @@ test("a second publisher is refused while one is writing, and changes nothing", 
     exit: 70,
     err: expect.stringContaining("another process is publishing"),
   });
-  expect(site.files()).toEqual(before);
+  expect(site.fileCount()).toEqual(before);
   expect(await site.run(second)).toMatchObject({ exit: 0 });
 });
 
 test("publish reuses the directory left by an interrupted first publish", async () => {
-  const site = newSite();
+  const site = createSite();
   for (const folder of ["data", "r", "q"])
     fs.mkdirSync(path.join(site.dir, folder), { recursive: true });
   const address = await site.add({ day: 1 });

@@ -39,33 +39,33 @@ const OLD: Choice = {
   undecided: [],
 };
 
-function check(choice: Choice, rows = ROWS): string {
+function findProblems(choice: Choice, rows = ROWS): string {
   return findChoiceContradictions("mix", choice, rows).join("\n");
 }
 
 test("a choice is checked by the method version that produced it", () => {
   expect(CURRENT.undecided).toContainEqual(["wild", "b"]);
-  expect([check(OLD), check(CURRENT)]).toEqual(["", ""]);
-  expect(check({ ...OLD, method: 2 })).toContain("do not show that wild is faster than b");
+  expect([findProblems(OLD), findProblems(CURRENT)]).toEqual(["", ""]);
+  expect(findProblems({ ...OLD, method: 2 })).toContain("do not show that wild is faster than b");
 });
 
 test("a choice from a later method version is rejected, with advice to update", () => {
   const method = METHOD_VERSION + 1;
-  expect(check({ ...CURRENT, method })).toMatch(
+  expect(findProblems({ ...CURRENT, method })).toMatch(
     `method version ${method}, but this release supports versions up to`,
   );
-  expect(check({ ...CURRENT, method })).toContain("update ringbench");
+  expect(findProblems({ ...CURRENT, method })).toContain("update ringbench");
 });
 
 test("the ratio of an inconclusive pair must follow from the rows", () => {
   const inconclusive = CURRENT.inconclusive!.map((pair) => ({ ...pair, ratio: 9 }));
-  expect(check({ ...CURRENT, inconclusive })).toContain(
+  expect(findProblems({ ...CURRENT, inconclusive })).toContain(
     "wild is listed as 9 times as fast as b, but the rows give 1.32",
   );
 });
 
 test("since method 2, a choice may not rank an engine with unusable rows", () => {
   const rows = ROWS.with(0, { ...ROWS[0]!, incomparable: "it found no key" });
-  expect(check(CURRENT, rows)).toContain("wild is ranked, but its rows cannot be used");
-  expect(check(OLD, rows)).toBe("");
+  expect(findProblems(CURRENT, rows)).toContain("wild is ranked, but its rows cannot be used");
+  expect(findProblems(OLD, rows)).toBe("");
 });

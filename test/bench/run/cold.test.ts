@@ -13,8 +13,8 @@ import { DataDir } from "../../../bench/system/data-dir.ts";
 import { createEngineTarget } from "../../../bench/targets/run-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { getConditionsKey, listRowConditions } from "../../../reports/analysis/groups.ts";
-import { diskFolder, hasGnuDd } from "../../skips/skips.ts";
-import { clusterOf, runOf } from "./runs.ts";
+import { findDiskFolder, hasGnuDd } from "../../skips/skips.ts";
+import { createClusterSpec, createTestRun } from "./runs.ts";
 
 const dirs: string[] = [];
 afterEach(() => {
@@ -22,42 +22,46 @@ afterEach(() => {
   for (const dir of dirs.splice(0)) fs.rmSync(dir, { recursive: true });
 });
 
-function folderIn(parent: string): string {
+function createTempDirIn(parent: string): string {
   const dir = fs.mkdtempSync(path.join(parent, "ringbench-cold-"));
   dirs.push(dir);
   return dir;
 }
 
 /** Returns the result of a program that exited with the given status and output. */
-function ended(status: number | null, stdout = "", stderr = ""): SpawnSyncReturns<string> {
+function createSpawnResult(
+  status: number | null,
+  stdout = "",
+  stderr = "",
+): SpawnSyncReturns<string> {
   return { status, stdout, stderr, pid: 1, output: [], signal: null };
 }
 
 test("eviction syncs the files, drops their pages, then counts the pages still cached", () => {
-  const dir = folderIn(os.tmpdir());
+  const dir = createTempDirIn(os.tmpdir());
   for (const name of ["a", "b"]) fs.writeFileSync(path.join(dir, name), name);
   const steps: string[] = [];
-  const run = (program: string, words: readonly string[]) => {
-    steps.push(program === "dd" ? words.join(" ").replace(`${dir}/`, "") : program);
-    return ended(0, program === "fincore" ? "    0\n 4096\n" : "");
+  const run = (program: string, args: readonly string[]) => {
+    steps.push(program === "dd" ? args.join(" ").replace(`${dir}/`, "") : program);
+    return createSpawnResult(0, program === "fincore" ? "    0\n 4096\n" : "");
   };
-  const said = evictFromPageCache(dir, run, () => steps.push("sync"));
+  const note = evictFromPageCache(dir, run, () => steps.push("sync"));
   // The order of directory entries is unspecified.
   const dropped = steps.splice(1, 2).toSorted();
   expect(dropped).toEqual(["if=a iflag=nocache count=0", "if=b iflag=nocache count=0"]);
   expect(steps).toEqual(["sync", "fincore"]);
-  expect(said).toMatch(/^partly cold: 4\.00.KiB of the store's files stayed in the page cache$/);
+  expect(note).toMatch(/^partly cold: 4\.00.KiB of the store's files stayed in the page cache$/);
 });
 
 test("eviction fails without GNU dd, and is reported as unverified without fincore", () => {
-  const dir = folderIn(os.tmpdir());
+  const dir = createTempDirIn(os.tmpdir());
   fs.writeFileSync(path.join(dir, "a"), "a");
-  const old = () => ended(1, "", "dd: invalid input flag: 'nocache'\n");
-  expect(() => evictFromPageCache(dir, old)).toThrow(
+  const runOldDd = () => createSpawnResult(1, "", "dd: invalid input flag: 'nocache'\n");
+  expect(() => evictFromPageCache(dir, runOldDd)).toThrow(
     "invalid input flag: 'nocache'; install GNU coreutils dd",
   );
-  const bare = (program: string) => ended(program === "dd" ? 0 : null);
-  expect(evictFromPageCache(dir, bare)).toContain(
+  const runWithoutFincore = (program: string) => createSpawnResult(program === "dd" ? 0 : null);
+  expect(evictFromPageCache(dir, runWithoutFincore)).toContain(
     "cold (unverified): install fincore from util-linux",
   );
 });
@@ -65,24 +69,26 @@ test("eviction fails without GNU dd, and is reported as unverified without finco
 test.skipIf(!hasGnuDd())(
   "a directory on an in-memory file system is rejected (needs GNU dd)",
   () => {
-    const dir = folderIn(os.tmpdir());
+    const dir = createTempDirIn(os.tmpdir());
     const { statfsSync } = fs;
-    const typed = (type: number) => () => ({ ...statfsSync(dir), type });
-    const statfs = vi.spyOn(fs, "statfsSync").mockImplementation(typed(0x0102_1994) as never);
+    const mockFileSystemType = (type: number) => () => ({ ...statfsSync(dir), type });
+    const statfs = vi
+      .spyOn(fs, "statfsSync")
+      .mockImplementation(mockFileSystemType(0x0102_1994) as never);
     expect(() => checkColdCacheSupport(path.join(dir, "new"))).toThrow(
       "in-memory file system; use a directory on a disk",
     );
-    statfs.mockImplementation(typed(0xef53) as never);
+    statfs.mockImplementation(mockFileSystemType(0xef53) as never);
     checkColdCacheSupport(path.join(dir, "new"));
   },
 );
 
-const disk = diskFolder(process.env);
+const disk = findDiskFolder(process.env);
 test.skipIf(disk === undefined)("a new file is fully evicted (needs a disk)", () => {
-  const dir = folderIn(disk!);
+  const dir = createTempDirIn(disk!);
   fs.writeFileSync(path.join(dir, "a"), Buffer.alloc(100_000, 1));
-  const withoutDd = (program: string, words: readonly string[]) => {
-    return program === "dd" ? ended(0) : spawnSync(program, words, { encoding: "utf8" });
+  const withoutDd = (program: string, args: readonly string[]) => {
+    return program === "dd" ? createSpawnResult(0) : spawnSync(program, args, { encoding: "utf8" });
   };
   expect(evictFromPageCache(dir, withoutDd)).toMatch(/^partly cold: 1\d\d.KiB/);
   expect(evictFromPageCache(dir)).toMatch(/^cold: none of the store's files/);
@@ -90,12 +96,15 @@ test.skipIf(disk === undefined)("a new file is fully evicted (needs a disk)", ()
 
 const coldTest = test.skipIf(!hasGnuDd());
 coldTest("a cold run reopens the store after it has settled (needs GNU dd)", async () => {
-  const { cluster: _, ...alone } = runOf(clusterOf(1, 1), { target: "engine", engine: "lsm" });
-  const run = { ...alone, cold: true };
-  const dataDir = new DataDir(folderIn(os.tmpdir()));
+  const { cluster: _, ...engineRun } = createTestRun(createClusterSpec(1, 1), {
+    target: "engine",
+    engine: "lsm",
+  });
+  const run = { ...engineRun, cold: true };
+  const dataDir = new DataDir(createTempDirIn(os.tmpdir()));
   const steps: string[] = [];
-  const parts = { run, dataDir, clock: systemClock, timer: systemTimer, warn: () => {} };
-  const target = await createEngineTarget({ ...parts, watch: new Watch(systemClock) });
+  const options = { run, dataDir, clock: systemClock, timer: systemTimer, warn: () => {} };
+  const target = await createEngineTarget({ ...options, watch: new Watch(systemClock) });
   const stores = new Set<unknown>();
   const watched: typeof target = {
     ...target,

@@ -15,12 +15,12 @@ test("workload and load settings without a row field appear in row.conditions", 
     workload: { name: "workloada", records: 10, operations: 10 },
   });
   const { value } = listCombinations({ value: "sim", paths: [] }, part)[0]!;
-  const asked = {
+  const combination = {
     ...value,
     workload: { ...value.workload, pause: 5 },
     load: { ...value.load, burst: 3 },
   };
-  const run = { ...makeRun(asked, undefined), index: 0, repeat: 1, seed: 1 };
+  const run = { ...makeRun(combination, undefined), index: 0, repeat: 1, seed: 1 };
   const observer = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
   const row = await executeOnTarget(
     await createVirtualTarget(run, getLatencyModel("lan")),

@@ -21,7 +21,7 @@ import type { Capabilities } from "../../../engines/engine.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { DB_BENCHMARK_NAMES } from "../../../workloads/db-bench/benchmarks.ts";
-import { modelModule } from "../../engines/conformance/model-module.ts";
+import { createModelModule } from "../../engines/conformance/model-module.ts";
 
 let parent = "";
 let modules = "";
@@ -56,7 +56,7 @@ const SETTINGS: Omit<SuiteSettings, "engine"> = {
   seed: 1,
 };
 
-interface Ran {
+interface SuiteOutcome {
   readonly rows: Row[];
   /** The durability levels at which the engine was opened, in order. */
   readonly opened: string[];
@@ -65,27 +65,28 @@ interface Ran {
 }
 
 async function run(
-  change: Partial<SuiteSettings>,
-  changed: Partial<Capabilities> = {},
+  overrides: Partial<SuiteSettings>,
+  capabilities: Partial<Capabilities> = {},
   settle?: RunObserver["settle"],
-): Promise<Ran> {
-  const supports = { ...modelModule("none").supports, ...changed };
+): Promise<SuiteOutcome> {
+  const supports = { ...createModelModule("none").supports, ...capabilities };
   const labels: string[] = [];
-  const tell = (label: string) => void labels.push(label);
-  const progress = { begin: tell, update() {}, end() {}, reportSkipped: tell };
-  const execute: TrialExecutor = (start, observer) => {
+  const recordLabel = (label: string) => void labels.push(label);
+  const progress = { begin: recordLabel, update() {}, end() {}, reportSkipped: recordLabel };
+  const execute: TrialExecutor = (trial, observer) => {
     const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-    return executeRealTimeTrial(start, { ...observer, ...(settle && { settle }) }, real);
+    return executeRealTimeTrial(trial, { ...observer, ...(settle && { settle }) }, real);
   };
-  const engine = watchedModel(supports);
+  const engine = writeInstrumentedModel(supports);
   const rows: Row[] = [];
   const dataDir = new DataDir(parent);
   try {
-    const how = { suite: dbBenchSuite, execute };
+    const suiteOptions = { suite: dbBenchSuite, execute };
     const { signal } = new AbortController();
-    const asked = { run: 1, dataDir, signal, progress };
-    const all = createSuiteExecutor({ name: "model", supports }, how);
-    for await (const row of all({ ...SETTINGS, engine, ...change }, asked)) rows.push(row);
+    const context = { run: 1, dataDir, signal, progress };
+    const executeSuite = createSuiteExecutor({ name: "model", supports }, suiteOptions);
+    for await (const row of executeSuite({ ...SETTINGS, engine, ...overrides }, context))
+      rows.push(row);
   } finally {
     dataDir.close();
   }
@@ -96,18 +97,18 @@ async function run(
 const openings = globalThis as unknown as { openedLevels: string[] };
 openings.openedLevels = [];
 
-let models = 0;
+let modelCount = 0;
 
 /**
  * Writes a model engine module that records the durability level of each open. Returns its path.
  */
-function watchedModel(supports: Capabilities): string {
-  const file = path.join(modules, `model-${++models}.mjs`);
+function writeInstrumentedModel(supports: Capabilities): string {
+  const file = path.join(modules, `model-${++modelCount}.mjs`);
   const source = JSON.stringify(path.resolve("test/engines/conformance/model-module.ts"));
   fs.writeFileSync(
     file,
-    `import { modelModule } from ${source};
-     const model = modelModule("none");
+    `import { createModelModule } from ${source};
+     const model = createModelModule("none");
      export const engine = { ...model, supports: ${JSON.stringify(supports)},
        open: (options) => {
          globalThis.openedLevels.push(options.durability);
@@ -118,25 +119,27 @@ function watchedModel(supports: Capabilities): string {
 }
 
 describe("the full suite", () => {
-  let ran: Ran;
-  const rowOf = (name: string) => ran.rows.find(({ benchmark }) => benchmark === name)!;
+  let outcome: SuiteOutcome;
+  const findRow = (name: string) => outcome.rows.find(({ benchmark }) => benchmark === name)!;
 
   beforeAll(async () => {
-    ran = await run({});
+    outcome = await run({});
   });
 
   test("produces one row per benchmark, in the given order, without errors", () => {
-    expect(ran.rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
-    for (const row of ran.rows) {
+    expect(outcome.rows.map(({ benchmark }) => benchmark)).toEqual(DB_BENCHMARK_NAMES);
+    for (const row of outcome.rows) {
       expect(row.errors, row.benchmark).toBe(0);
       expect(row.partial, row.benchmark).toBe(false);
       expect(row.latencyNs!.max, row.benchmark).toBeGreaterThan(0);
     }
-    expect(ran.labels.filter((label) => / load$/.test(label))).toEqual([]);
+    expect(outcome.labels.filter((label) => / load$/.test(label))).toEqual([]);
   });
 
   test("runs the number of operations that each benchmark defines", () => {
-    const operations = Object.fromEntries(ran.rows.map((row) => [row.benchmark, row.operations]));
+    const operations = Object.fromEntries(
+      outcome.rows.map((row) => [row.benchmark, row.operations]),
+    );
     expect(operations).toMatchObject({ fillsync: 2, fillbatch: 2000, compact: 1, mixgraph: 2000 });
     expect(operations).toMatchObject({ readwhilewriting: 2000, deleterandom: 2000 });
     // A full scan sees the keys that fillrandom and overwrite wrote: 1 - e^-2 of the key range.
@@ -145,45 +148,47 @@ describe("the full suite", () => {
   });
 
   test("runs fillsync at durability sync, with a note, and the rest as configured", () => {
-    expect(rowOf("fillsync").durability).toBe("sync");
-    expect(rowOf("fillsync").notes.join()).toMatch(
+    expect(findRow("fillsync").durability).toBe("sync");
+    expect(findRow("fillsync").notes.join()).toMatch(
       /uses durability sync, although the run was configured with os/,
     );
-    for (const { benchmark, durability } of ran.rows.slice(1)) {
+    for (const { benchmark, durability } of outcome.rows.slice(1)) {
       expect(durability, benchmark).toBe("os");
     }
-    expect(ran.opened[0]).toBe("sync");
-    expect(ran.opened.slice(1).every((level) => level === "os")).toBe(true);
+    expect(outcome.opened[0]).toBe("sync");
+    expect(outcome.opened.slice(1).every((level) => level === "os")).toBe(true);
   });
 
   test("each row's engine statistics cover only its own benchmark", () => {
     const bytes = Object.fromEntries(
-      ran.rows.map(({ benchmark, stats }) => [benchmark, stats.userBytesWritten]),
+      outcome.rows.map(({ benchmark, stats }) => [benchmark, stats.userBytesWritten]),
     );
     expect(bytes).toMatchObject({ fillbatch: 2000 * 116, fillrandom: 2000 * 116 });
     expect(bytes).toMatchObject({ overwrite: 2000 * 116, readrandom: 0, readseq: 0, compact: 0 });
     // The bytes of the concurrent writer match the count in the row's note.
-    const notes = rowOf("readwhilewriting").notes.join();
+    const notes = findRow("readwhilewriting").notes.join();
     const [, count] = /overwrote ([\d,]+) keys/.exec(notes)!;
     expect(bytes.readwhilewriting).toBe(Number(count!.replaceAll(",", "")) * 116);
   });
 
   test("mixgraph reads, puts and scans, and counts what its gets found", () => {
-    const kinds = new Map(rowOf("mixgraph").perOperation.map((each) => [each.operation, each]));
+    const kinds = new Map(findRow("mixgraph").perOperation.map((each) => [each.operation, each]));
     expect(kinds.get("READ")!.count / 2000).toBeCloseTo(0.83, 1);
     expect(kinds.get("UPDATE")!.count / 2000).toBeCloseTo(0.14, 1);
     expect(kinds.get("SCAN")!.count).toBeGreaterThan(20);
     const found = kinds.get("READ")!.returns.OK!;
-    expect(rowOf("mixgraph").notes).toContain(`${found} of ${kinds.get("READ")!.count} gets found`);
+    expect(findRow("mixgraph").notes).toContain(
+      `${found} of ${kinds.get("READ")!.count} gets found`,
+    );
   });
 });
 
 test("benchmarks that the engine does not support are skipped, with the reason", async () => {
-  const without = { scan: false, compact: false, durability: ["os"] as const };
-  const { rows, labels } = await run({}, without);
-  const there = rows.map(({ benchmark }) => benchmark);
-  const left = DB_BENCHMARK_NAMES.filter((name) => !there.includes(name as never));
-  expect(left).toEqual([
+  const limited = { scan: false, compact: false, durability: ["os"] as const };
+  const { rows, labels } = await run({}, limited);
+  const executed = rows.map(({ benchmark }) => benchmark);
+  const skipped = DB_BENCHMARK_NAMES.filter((name) => !executed.includes(name as never));
+  expect(skipped).toEqual([
     ...["fillsync", "readseq", "readreverse", "seekrandom", "mixgraph", "compact"],
   ]);
   expect(labels).toContain("skipping model compact: it does not support compaction");
@@ -199,7 +204,7 @@ test("the store is reloaded for reads after fillsync, which writes few keys", as
 });
 
 test("a session reopens its engine on the same data at the requested durability", async () => {
-  const model = modelModule("none");
+  const model = createModelModule("none");
   const dataDir = new DataDir(parent);
   const watch = new Watch(systemClock);
   const common = { module: model, durability: "os", cacheBytes: 0, writeGrouping: "one" } as const;

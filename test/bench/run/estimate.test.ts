@@ -5,34 +5,37 @@ import type { ExecuteRun } from "../../../bench/run/execute-run.ts";
 import { listSuiteRuns, planSuite } from "../../../bench/run/suite.ts";
 import { partSchema } from "../../../bench/spec/table.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { planned } from "../plan/plans.ts";
+import { planYamlLines } from "../plan/plans.ts";
 
 const { signal } = new AbortController();
-const FILE = [
+const EXPERIMENT_LINES = [
   "engine: [lsm, hashlog, memory]",
   "workload: {name: workloada, records: 1, operations: 2m}",
 ];
 
 test("estimates use each engine's probed rate, or a default if the probe fails", async () => {
-  const { runs } = await planned(...FILE);
-  const tried: number[] = [];
+  const { runs } = await planYamlLines(...EXPERIMENT_LINES);
+  const probed: number[] = [];
   const execute: ExecuteRun = async ({ engine, workload }) => {
     if (engine === "memory") throw new Error("broken");
-    tried.push(workload.records);
+    probed.push(workload.records);
     const opsPerSec = engine === "lsm" ? 10_000 : 100_000;
     return { operations: 1, opsPerSec } as Row;
   };
-  const rateOf = await probeEngineRates(runs, { execute, signal });
+  const getRate = await probeEngineRates(runs, { execute, signal });
   const seconds = Object.fromEntries(
-    runs.map((run) => [run.engine, Math.round(estimatePlanMs([run], 1, rateOf) / 1000)]),
+    runs.map((run) => [run.engine, Math.round(estimatePlanMs([run], 1, getRate) / 1000)]),
   );
   expect(seconds).toMatchObject({ lsm: 202, hashlog: 21 });
   expect(seconds.memory).toBe(Math.round(estimatePlanMs([runs[0]!], 1, () => undefined) / 1000));
-  expect(Math.max(...tried)).toBeLessThanOrEqual(200);
+  expect(Math.max(...probed)).toBeLessThanOrEqual(200);
 });
 
 test("engines are not probed for a short plan", async () => {
-  const { runs } = await planned("engine: lsm", "workload: {name: workloada, operations: 1000}");
+  const { runs } = await planYamlLines(
+    "engine: lsm",
+    "workload: {name: workloada, operations: 1000}",
+  );
   const execute: ExecuteRun = async () => expect.fail("unexpected probe");
   expect((await probeEngineRates(runs, { execute, signal }))(runs[0]!)).toBeUndefined();
 });
@@ -40,17 +43,17 @@ test("engines are not probed for a short plan", async () => {
 test("db_bench benchmarks share one probe per durability level", async () => {
   const workload = { name: ["fillsync", "readrandom", "overwrite"], records: 1e7 };
   const part = partSchema.parse({ engine: "lsm", workload });
-  const [asked] = listSuiteRuns(part);
-  const { runs } = planSuite(dbBenchSuite, { ...asked!, benchmarks: workload.name, seed: 1 }, 1);
-  const tried: string[] = [];
+  const [suiteRun] = listSuiteRuns(part);
+  const { runs } = planSuite(dbBenchSuite, { ...suiteRun!, benchmarks: workload.name, seed: 1 }, 1);
+  const probed: string[] = [];
   const execute: ExecuteRun = async ({ durability }) => {
-    tried.push(durability);
+    probed.push(durability);
     const opsPerSec = durability === "sync" ? 100 : 10_000;
-    const operationOf = (operation: string, mean: number) => ({ operation, service: { mean } });
-    const perOperation = [operationOf("READ", 10), operationOf("UPDATE", 90)];
+    const createOperation = (operation: string, mean: number) => ({ operation, service: { mean } });
+    const perOperation = [createOperation("READ", 10), createOperation("UPDATE", 90)];
     return { operations: 1, opsPerSec, latencyNs: { mean: 50 }, perOperation } as Row;
   };
-  const rateOf = await probeEngineRates(runs, { execute, signal });
-  expect(tried).toEqual(["sync", "os"]);
-  expect(runs.map((run) => Math.round(rateOf(run)!))).toEqual([56, 50_000, 5556]);
+  const getRate = await probeEngineRates(runs, { execute, signal });
+  expect(probed).toEqual(["sync", "os"]);
+  expect(runs.map((run) => Math.round(getRate(run)!))).toEqual([56, 50_000, 5556]);
 });

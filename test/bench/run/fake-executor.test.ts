@@ -13,9 +13,12 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";
 import { newDir } from "../cli/new-dir.ts";
-import { clusterOf, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun } from "./runs.ts";
 
-const { cluster: _, ...ENGINE_RUN } = runOf(clusterOf(1, 1), { target: "engine", engine: "lsm" });
+const { cluster: _, ...ENGINE_RUN } = createTestRun(createClusterSpec(1, 1), {
+  target: "engine",
+  engine: "lsm",
+});
 const RUN: PlannedRun = {
   ...ENGINE_RUN,
   workload: { ...ENGINE_RUN.workload, name: "workloada", warmupOperations: 100 },
@@ -28,26 +31,32 @@ async function execute(
   signal = new AbortController().signal,
 ) {
   const phases: string[] = [];
-  const accounts: StoreActivity[] = [];
+  const activities: StoreActivity[] = [];
   const progress = { ...SILENT_PROGRESS, begin: (label: string) => void phases.push(label) };
   const context = { clock: systemClock, timer: systemTimer, warn() {}, executeTrial };
   const executor = createExecutor(context, { dataParent: newDir() });
-  const onKept = (account: StoreActivity) => void accounts.push(account);
+  const onStoreActivity = (activity: StoreActivity) => void activities.push(activity);
   const rows: Row[] = [];
-  for await (const row of executor(trial, { signal, progress, onStoreActivity: onKept }))
-    rows.push(row);
-  return { rows, phases, accounts };
+  for await (const row of executor(trial, { signal, progress, onStoreActivity })) rows.push(row);
+  return { rows, phases, accounts: activities };
 }
 
 /** These fields are reported by the engine itself, or depend on how long the run took. */
-const OF_THE_ENGINE = ["samples", "samplingMs", "events", "logMapped", "steady", "unsteady"];
+const ENGINE_DEPENDENT_FIELDS = [
+  "samples",
+  "samplingMs",
+  "events",
+  "logMapped",
+  "steady",
+  "unsteady",
+];
 
 test("both test executors yield the fields, phases and operations of a real trial", async () => {
   const describeTrial = async (executeTrial: ExecuteTrial | undefined) => {
     const { rows, phases } = await execute(executeTrial, { runs: [RUN] });
     return rows.map((row) => ({
       phases,
-      fields: Object.keys(row).filter((field) => !OF_THE_ENGINE.includes(field)),
+      fields: Object.keys(row).filter((field) => !ENGINE_DEPENDENT_FIELDS.includes(field)),
       operations: row.perOperation.map((each) => [each.operation, Object.keys(each)]),
       counts: [row.operations, row.warmup.operations, row.dataBytes],
     }));
@@ -64,9 +73,9 @@ test("a fake sample has the given speed and latency, store activity and files", 
   const timed = { operations: 0, warmupOperations: 0, seconds: 2, warmupSeconds: 1 };
   const runs = [{ ...RUN, workload: { ...RUN.workload, ...timed } }];
   const trial = { runs, isSample: true, kept: { dir } };
-  const { rows, accounts } = await execute(fake.executeTrial, trial);
+  const { rows, accounts: activities } = await execute(fake.executeTrial, trial);
   expect(rows).toMatchObject([{ opsPerSec: 500, operations: 1000, latencyNs: { p99: 1000 } }]);
-  expect(accounts).toMatchObject([{ inserted: 0, deleted: 0 }]);
+  expect(activities).toMatchObject([{ inserted: 0, deleted: 0 }]);
   expect(fs.readdirSync(dir)).not.toEqual([]);
   expect(fake.trials).toEqual([trial]);
   expect(fake.clock.now()).toBe(2e9);

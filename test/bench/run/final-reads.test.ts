@@ -6,13 +6,13 @@ import type { CheckedStore } from "../../../bench/targets/run-target.ts";
 const KEY = new TextEncoder().encode("key");
 
 /** Runs the final reads of one key whose replica recovers after the given number of retry waits. */
-async function unreadAfter(restsNeeded: number) {
+async function readAfterOutage(waitsNeeded: number) {
   const oracle = new StalenessOracle({ now: () => 0 }, false);
   const value = oracle.beginWrite(0, 1, KEY, new Uint8Array(8), undefined)!;
   oracle.endWrite(0);
   let waits = 0;
   const getFromAll = async () => {
-    if (waits < restsNeeded) throw new Error("too few replicas are up");
+    if (waits < waitsNeeded) throw new Error("too few replicas are up");
     return { values: [value] };
   };
   const client = { getFromAll, codeOf: () => "UNAVAILABLE" } as unknown as CheckedStore["client"];
@@ -23,7 +23,7 @@ async function unreadAfter(restsNeeded: number) {
 }
 
 test("an unavailable key is retried, with at most three attempts", async () => {
-  expect(await unreadAfter(0)).toEqual({ unread: 0, waits: 0, lost: 0 });
-  expect(await unreadAfter(2)).toEqual({ unread: 0, waits: 2, lost: 0 });
-  expect(await unreadAfter(9)).toEqual({ unread: 1, waits: 2, lost: 0 });
+  expect(await readAfterOutage(0)).toEqual({ unread: 0, waits: 0, lost: 0 });
+  expect(await readAfterOutage(2)).toEqual({ unread: 0, waits: 2, lost: 0 });
+  expect(await readAfterOutage(9)).toEqual({ unread: 1, waits: 2, lost: 0 });
 });

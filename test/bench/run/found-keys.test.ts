@@ -5,15 +5,15 @@ import { makeRow } from "../../reports/fixture.ts";
 
 const RECORDS = 1_000_000;
 
-interface Found {
+interface EngineHits {
   readonly engine: string;
   readonly hits: number;
   readonly over?: Partial<Row>;
 }
 
 /** Returns the engines whose rows of the given benchmark are marked as incomparable. */
-function marked(benchmark: string, all: readonly Found[]): string[] {
-  const rows = all.map(({ engine, hits, over }) => {
+function listMarkedEngines(benchmark: string, results: readonly EngineHits[]): string[] {
+  const rows = results.map(({ engine, hits, over }) => {
     const records = over?.records ?? RECORDS;
     const returns = { OK: hits, NOT_FOUND: records - hits };
     const perOperation = [{ operation: "READ", count: records, returns }];
@@ -23,8 +23,8 @@ function marked(benchmark: string, all: readonly Found[]): string[] {
       over: { records, operations: records, perOperation, ...over },
     });
   });
-  const odd = markFoundKeys(rows).filter(({ incomparable }) => incomparable !== undefined);
-  return odd.map(({ engine }) => engine);
+  const incomparable = markFoundKeys(rows).filter(({ incomparable }) => incomparable !== undefined);
+  return incomparable.map(({ engine }) => engine);
 }
 
 test("an engine whose hit count differs from the others by over 1 % is marked", () => {
@@ -32,11 +32,15 @@ test("an engine whose hit count differs from the others by over 1 % is marked", 
     { engine: "a", hits: 632_000 },
     { engine: "b", hits: 632_500 },
   ];
-  expect(marked("readrandom", [...usual, { engine: "c", hits: 1_000_000 }])).toEqual(["c"]);
-  expect(marked("readrandom", [...usual, { engine: "c", hits: 625_000 }])).toEqual(["c"]);
-  expect(marked("readrandom#2", [...usual, { engine: "c", hits: 627_000 }])).toEqual([]);
+  expect(listMarkedEngines("readrandom", [...usual, { engine: "c", hits: 1_000_000 }])).toEqual([
+    "c",
+  ]);
+  expect(listMarkedEngines("readrandom", [...usual, { engine: "c", hits: 625_000 }])).toEqual([
+    "c",
+  ]);
+  expect(listMarkedEngines("readrandom#2", [...usual, { engine: "c", hits: 627_000 }])).toEqual([]);
   expect(
-    marked("readmissing", [
+    listMarkedEngines("readmissing", [
       { engine: "a", hits: 0 },
       { engine: "b", hits: 0 },
     ]),
@@ -48,15 +52,19 @@ test("if two engines disagree, both are marked, since either may be wrong", () =
     { engine: "a", hits: 632_000 },
     { engine: "b", hits: 1_000_000 },
   ];
-  expect(marked("readseq", two)).toEqual(["a", "b"]);
+  expect(listMarkedEngines("readseq", two)).toEqual(["a", "b"]);
 });
 
 test("chance differences in small runs, and rows that cannot be compared, are not marked", () => {
   const ours = { engine: "a", hits: 620, over: { records: 1000 } };
-  expect(marked("readrandom", [ours, { ...ours, engine: "b", hits: 650 }])).toEqual([]);
+  expect(listMarkedEngines("readrandom", [ours, { ...ours, engine: "b", hits: 650 }])).toEqual([]);
   const a = { engine: "a", hits: 632_000 };
-  expect(marked("readrandom", [a, { engine: "null", hits: RECORDS }])).toEqual([]);
-  expect(marked("readrandom", [a, { engine: "b", hits: 10, over: { partial: true } }])).toEqual([]);
-  expect(marked("readrandom", [a, { engine: "b", hits: 10, over: { errors: 9 } }])).toEqual([]);
-  expect(marked("readwhilewriting", [a, { engine: "b", hits: 900_000 }])).toEqual([]);
+  expect(listMarkedEngines("readrandom", [a, { engine: "null", hits: RECORDS }])).toEqual([]);
+  expect(
+    listMarkedEngines("readrandom", [a, { engine: "b", hits: 10, over: { partial: true } }]),
+  ).toEqual([]);
+  expect(
+    listMarkedEngines("readrandom", [a, { engine: "b", hits: 10, over: { errors: 9 } }]),
+  ).toEqual([]);
+  expect(listMarkedEngines("readwhilewriting", [a, { engine: "b", hits: 900_000 }])).toEqual([]);
 });

@@ -8,19 +8,19 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-keep-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const keep = ["--keep", path.join(dir, "stores")];
 
-function fileOf(...lines: readonly string[]): string {
+function writeExperiment(...lines: readonly string[]): string {
   const file = path.join(dir, "experiment.yaml");
   fs.writeFileSync(file, lines.join("\n"));
   return file;
 }
 
 test("`run --keep` reuses the store that `engines --keep` loaded", async () => {
-  const words = ["--engines", "hashlog", "--suite", "ycsb", "--benchmarks", "workloadc"];
+  const args = ["--engines", "hashlog", "--suite", "ycsb", "--benchmarks", "workloadc"];
   const sizes = ["--records", "50", "--operations", "100", "--value", "40"];
-  const first = await inProcessCli("engines", ...words, ...sizes, ...keep, "--json");
+  const first = await inProcessCli("engines", ...args, ...sizes, ...keep, "--json");
   expect(first).toMatchObject({ exit: 0, err: expect.stringContaining("workloadc load") });
   const workload = "workload: {name: workloadc, records: 50, operations: 200, value: 40}";
-  const file = fileOf("seed: 1", "engine: hashlog", workload);
+  const file = writeExperiment("seed: 1", "engine: hashlog", workload);
   const second = await inProcessCli("run", file, "--out", path.join(dir, "out"), ...keep);
   expect(second).toMatchObject({ exit: 0, err: expect.stringContaining("reuses the store in") });
   expect(second.err).not.toContain("workloadc load");
@@ -32,7 +32,7 @@ test("--keep is rejected if there is no loaded store to keep", async () => {
     exit: 64,
     err: expect.stringContaining("fillrandom starts with an empty store"),
   });
-  const file = fileOf("target: sim", "workload: write-read");
+  const file = writeExperiment("target: sim", "workload: write-read");
   const clusters = await cli("run", file, "--out", path.join(dir, "sim"), ...keep);
   expect(clusters).toMatchObject({ exit: 64, err: expect.stringContaining("target engine") });
 });

@@ -4,36 +4,38 @@ import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { checkMemoryLimit, checkMemoryLimits } from "../../../bench/run/memory-limits.ts";
 import { toSharedWorkload } from "../../../bench/targets/run-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { clusterOf, runOf } from "../run/runs.ts";
+import { createClusterSpec, createTestRun } from "../run/runs.ts";
 
 const MIB = 2 ** 20;
 const LIMIT = { harnessBytes: 80 * MIB, isCacheProportional: true, engines: 2 };
 
 test("the error for a limit that is too low suggests a limit that is accepted", () => {
-  const limitOf = (megabytes: number) => {
+  const createLimit = (megabytes: number) => {
     const memoryBytes = megabytes * MIB;
     return { ...LIMIT, memoryBytes, cacheBytes: Math.floor(memoryBytes / 4) };
   };
-  expect(() => checkMemoryLimit(limitOf(90))).toThrow("--memory 90MB is less than an engine needs");
+  expect(() => checkMemoryLimit(createLimit(90))).toThrow(
+    "--memory 90MB is less than an engine needs",
+  );
   const [, enough] = /use at least --memory (\d+)MB/.exec(
-    messageOf(() => checkMemoryLimit(limitOf(90))),
+    catchMessage(() => checkMemoryLimit(createLimit(90))),
   )!;
-  checkMemoryLimit(limitOf(Number(enough)));
+  checkMemoryLimit(createLimit(Number(enough)));
 });
 
 test("the harness's memory is measured on the null engine, without the limit", async () => {
-  const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
+  const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), { target: "engine" });
   const workload = { ...run.workload, name: "fillrandom" };
-  const execute = async (alone: PlannedRun) => {
-    expect(alone).toMatchObject({ engine: "null", workload: { records: 160 } });
-    expect(alone.memoryBytes).toBeUndefined();
-    makeWorkload(toSharedWorkload(alone));
+  const execute = async (probe: PlannedRun) => {
+    expect(probe).toMatchObject({ engine: "null", workload: { records: 160 } });
+    expect(probe.memoryBytes).toBeUndefined();
+    makeWorkload(toSharedWorkload(probe));
     return { costs: { peakAnonymousBytes: 80 * MIB } } as Row;
   };
-  const checked = (memoryBytes: number) =>
+  const check = (memoryBytes: number) =>
     checkMemoryLimits([{ ...run, workload, memoryBytes }], execute);
-  await expect(checked(90 * MIB)).rejects.toThrow("--memory 90MB is less than an engine needs");
-  await checked(300 * MIB);
+  await expect(check(90 * MIB)).rejects.toThrow("--memory 90MB is less than an engine needs");
+  await check(300 * MIB);
 });
 
 test("the limits of all engines together must fit in the machine's memory", () => {
@@ -41,7 +43,7 @@ test("the limits of all engines together must fit in the machine's memory", () =
   expect(() => checkMemoryLimit(limit)).toThrow("2 engines need");
 });
 
-function messageOf(call: () => void): string {
+function catchMessage(call: () => void): string {
   try {
     call();
     return "";

@@ -12,7 +12,7 @@ import { canLimitMemory } from "../../../bench/system/memory-group.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { listRowConditions } from "../../../reports/analysis/groups.ts";
 import { Random } from "../../../workloads/random.ts";
-import { clusterOf, executeRun, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
 const dataParent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-memory-"));
 afterAll(() => fs.rmSync(dataParent, { recursive: true }));
@@ -20,23 +20,23 @@ afterAll(() => fs.rmSync(dataParent, { recursive: true }));
 const OBSERVER = { signal: new AbortController().signal, progress: SILENT_PROGRESS };
 
 /** No Node process fits in this much memory. */
-const TOO_LITTLE = 20 * 2 ** 20;
+const TOO_FEW_BYTES = 20 * 2 ** 20;
 
-function rowOf(run: PlannedRun) {
-  const turns = new TimeSliceScheduler(new Random(1));
+function runInChildProcess(run: PlannedRun) {
+  const timeSlices = new TimeSliceScheduler(new Random(1));
   return awaitSingleRow(
-    executeInChildProcess({ runs: [run] }, OBSERVER, { timeSlices: turns, dataParent }),
+    executeInChildProcess({ runs: [run] }, OBSERVER, { timeSlices, dataParent }),
   );
 }
 
 test.runIf(canLimitMemory())(
   "an engine runs within its memory limit, or the error names it (needs control groups)",
   async () => {
-    const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target: "engine" });
-    const row = await rowOf({ ...run, memoryBytes: 2 ** 30 });
+    const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), { target: "engine" });
+    const row = await runInChildProcess({ ...run, memoryBytes: 2 ** 30 });
     expect(row.memoryBytes).toBe(2 ** 30);
     expect(listRowConditions(row).join()).toMatch(/memory 1\.00.GiB/);
-    const failing = rowOf({ ...run, memoryBytes: TOO_LITTLE });
+    const failing = runInChildProcess({ ...run, memoryBytes: TOO_FEW_BYTES });
     await expect(failing).rejects.toThrow("exceeded its memory limit of 20 MiB; raise the limit");
   },
 );
@@ -44,8 +44,8 @@ test.runIf(canLimitMemory())(
 test.runIf(canLimitMemory())(
   "the error names a node that was killed at its memory limit (needs control groups)",
   async () => {
-    const cluster = clusterOf(1, 1, { nodes: { dc1: 1 }, replicas: { dc1: 1 } });
-    const run = runOf(cluster, { target: "processes", memoryBytes: TOO_LITTLE });
+    const cluster = createClusterSpec(1, 1, { nodes: { dc1: 1 }, replicas: { dc1: 1 } });
+    const run = createTestRun(cluster, { target: "processes", memoryBytes: TOO_FEW_BYTES });
     const real = { clock: systemClock, timer: systemTimer, dataParent };
     const failing = executeRun(run, OBSERVER, real);
     await expect(failing).rejects.toThrow("n1 exceeded its memory limit of 20 MiB");

@@ -18,7 +18,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true });
 });
 
-async function patterns(engine: string, ...more: string[]) {
+async function runPatterns(engine: string, ...more: string[]) {
   const args = ["--engines", engine, "--suite", "patterns", "--records", "300", "--dir", dir];
   const { exit, out, err } = await inProcessCli("engines", ...args, "--json", ...more);
   expect(exit, err).toBe(0);
@@ -27,7 +27,7 @@ async function patterns(engine: string, ...more: string[]) {
 }
 
 test("every operation of every pattern succeeds and finds its key", async () => {
-  const { rows } = await patterns("memory", "--concurrency", "4", "--value-size", "100");
+  const { rows } = await runPatterns("memory", "--concurrency", "4", "--value-size", "100");
   const names = PATTERNS.map(({ name }) => name).filter((name) => name !== "trace");
   expect(rows.map(({ benchmark }) => benchmark)).toEqual(names);
   for (const row of rows) {
@@ -50,10 +50,15 @@ test("an engine without scans skips patterns that scan, unless scans are disable
     export const engine = { ...nullModule, name: "scanless", version: () => "1", supports };`,
   );
   const benchmarks = ["--benchmarks", "queue,time-series,write-read"];
-  const plain = await patterns(scanless, ...benchmarks);
+  const plain = await runPatterns(scanless, ...benchmarks);
   expect(plain.rows.map(({ benchmark }) => benchmark)).toEqual(["write-read"]);
   expect(plain.err).toContain("skipping scanless queue: it does not support scans");
-  const changed = await patterns(scanless, ...benchmarks, "--property", "queue.peekproportion=0");
+  const changed = await runPatterns(
+    scanless,
+    ...benchmarks,
+    "--property",
+    "queue.peekproportion=0",
+  );
   expect(changed.rows.map(({ benchmark }) => benchmark)).toEqual(["queue", "write-read"]);
 });
 
@@ -61,7 +66,7 @@ test("a trace is replayed once, and a read of a deleted key counts as a miss", a
   const file = path.join(dir, "trace.csv");
   const lines = ["get,apple,100", "delete,apple,0", "get,apple,0", "set,pear,2000", "scan,a,5"];
   fs.writeFileSync(file, lines.join("\n"));
-  const { rows } = await patterns("memory", "--trace", file, "--warmup", "0");
+  const { rows } = await runPatterns("memory", "--trace", file, "--warmup", "0");
   expect(rows).toHaveLength(1);
   expect(rows[0]).toMatchObject({ benchmark: "trace", records: 2, operations: 5, errors: 0 });
   const reads = rows[0]!.perOperation.find(({ operation }) => operation === "READ")!;
@@ -87,7 +92,7 @@ test("a row notes that only part of a long trace was replayed", async () => {
   fs.writeFileSync(file, "get,a,10\n".repeat(30));
   const replay = async (operations: string) => {
     const flags = ["--trace", file, "--warmup", "0", "--operations", operations];
-    return (await patterns("memory", ...flags)).rows[0]!.notes.join();
+    return (await runPatterns("memory", ...flags)).rows[0]!.notes.join();
   };
   expect(await replay("20")).toContain("only the first 20 of its 30 operations are replayed");
   expect(await replay("30")).not.toContain("only the first");
@@ -96,7 +101,7 @@ test("a row notes that only part of a long trace was replayed", async () => {
 test("the report of a trace has the records and sizes of the trace", async () => {
   const file = path.join(dir, "sizes.csv");
   fs.writeFileSync(file, "set,a,10\nset,b,20\nget,c,10\n");
-  const { rows, config } = await patterns("null", "--trace", file);
+  const { rows, config } = await runPatterns("null", "--trace", file);
   expect(rows[0]).toMatchObject({ records: 1, valueBytes: 20 });
   expect(config).toMatchObject({ records: 1, valueBytes: 20, trace: file });
 });
@@ -105,7 +110,7 @@ test("a property for one workload overrides the global one, regardless of order"
   const properties = ["hotspot-shift.writeproportion=0", "writeproportion=1"];
   const flags = properties.flatMap((property) => ["--property", property]);
   const benchmarks = ["--benchmarks", "hotspot-shift,flash-crowd"];
-  const { rows } = await patterns("null", ...benchmarks, ...flags);
-  const asked = rows.map(({ perOperation }) => perOperation.map(({ operation }) => operation));
-  expect(asked).toEqual([["READ"], ["UPDATE"]]);
+  const { rows } = await runPatterns("null", ...benchmarks, ...flags);
+  const operations = rows.map(({ perOperation }) => perOperation.map(({ operation }) => operation));
+  expect(operations).toEqual([["READ"], ["UPDATE"]]);
 });

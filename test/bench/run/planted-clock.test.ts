@@ -29,10 +29,10 @@ function readResult(dir: string): Result {
 
 test("with a slow clock, `engines` fails, and gate and publish reject its rows", async () => {
   await inTempDir(async (dir) => {
-    const ended = runWithSlowClock(dir, `engines --engines memory,hashlog ${SIZES} --out out`);
-    expect(ended.status).toBe(70);
-    expect(ended.stdout).toMatch(REASON);
-    expect(ended.stdout + ended.stderr).not.toMatch(/ops\/s| led |fastest/);
+    const finished = runWithSlowClock(dir, `engines --engines memory,hashlog ${SIZES} --out out`);
+    expect(finished.status).toBe(70);
+    expect(finished.stdout).toMatch(REASON);
+    expect(finished.stdout + finished.stderr).not.toMatch(/ops\/s| led |fastest/);
     const { rows } = readResult(path.join(dir, "out"));
     expect(rows.map(({ invalid }) => invalid)).toEqual(new Array(12).fill(true));
     const gate = await cli("gate", "compare", path.join(dir, "out"), "--metrics", "opsPerSec>1");

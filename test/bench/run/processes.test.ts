@@ -5,15 +5,19 @@ import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { systemTimer } from "../../../bench/measure/timer.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { hasProc } from "../../skips/skips.ts";
-import { planned } from "../plan/plans.ts";
-import { clusterOf, executeRun, runOf } from "./runs.ts";
+import { planYamlLines } from "../plan/plans.ts";
+import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
 const progress = { begin() {}, update() {}, end() {}, reportSkipped() {} };
 
 const OBSERVER = { signal: new AbortController().signal, progress };
 
 let parent: string;
-const real = () => ({ clock: systemClock, timer: systemTimer, dataParent: parent });
+const createRealTimeOptions = () => ({
+  clock: systemClock,
+  timer: systemTimer,
+  dataParent: parent,
+});
 
 beforeAll(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-processes-"));
@@ -28,10 +32,13 @@ afterAll(() => {
 test.each(["engine", "process", "processes"] as const)(
   "settings reach the engine on target %s",
   async (target) => {
-    const one = { nodes: { dc1: 1 }, replicas: { dc1: 1 } };
-    const cluster = target === "engine" ? {} : { cluster: clusterOf(1, 1, one) };
-    const { cluster: _, ...run } = runOf(clusterOf(1, 1), { target, engineSettings: { hue: 1 } });
-    const failing = executeRun({ ...run, ...cluster }, OBSERVER, real());
+    const singleNode = { nodes: { dc1: 1 }, replicas: { dc1: 1 } };
+    const cluster = target === "engine" ? {} : { cluster: createClusterSpec(1, 1, singleNode) };
+    const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), {
+      target,
+      engineSettings: { hue: 1 },
+    });
+    const failing = executeRun({ ...run, ...cluster }, OBSERVER, createRealTimeOptions());
     await expect(failing).rejects.toThrow("engine memory has no setting hue");
     expect(fs.readdirSync(parent)).toEqual([]);
   },
@@ -44,13 +51,13 @@ test.each(["engine", "process", "processes"] as const)(
     const compaction = path.join(dir, "late.mjs");
     const plan = "async plan() {}";
     fs.writeFileSync(compaction, `export const policy = { name: "late", runs: 4, ${plan} };`);
-    const { runs } = await planned(
+    const { runs } = await planYamlLines(
       `target: ${target}`,
       `engine: {name: lsm, compaction: ${compaction}, memtableBytes: 64KiB}`,
       ...(target === "engine" ? [] : ["cluster: {nodes: 1}"]),
       "workload: {name: write-read, records: 600, operations: 600, value: 1000}",
     );
-    const failing = executeRun(runs[0]!, OBSERVER, real());
+    const failing = executeRun(runs[0]!, OBSERVER, createRealTimeOptions());
     await expect(failing).rejects.toThrow(
       "compactions failed: compaction policy late violates rule P1",
     );
@@ -59,7 +66,7 @@ test.each(["engine", "process", "processes"] as const)(
 );
 
 test("killing a node of a process cluster during measurement loses no writes", async () => {
-  const plan = await planned(
+  const plan = await planYamlLines(
     "target: processes",
     "engine: {name: memory, memoryBytes: 1MiB}",
     "workload: {name: write-read, records: 50, operations: 300, value: 100}",
@@ -70,14 +77,14 @@ test("killing a node of a process cluster during measurement loses no writes", a
   let pids: number[] = [];
   const end = () => {
     const [data] = fs.readdirSync(parent);
-    const fileOf = (id: string, name: string) => {
+    const readNodeFile = (id: string, name: string) => {
       return fs.readFileSync(path.join(parent, data!, "run", id, name), "utf8");
     };
-    settings = fileOf("n1", "node.yaml");
-    pids = ["n1", "n2", "n3"].map((id) => Number(fileOf(id, "pid")));
+    settings = readNodeFile("n1", "node.yaml");
+    pids = ["n1", "n2", "n3"].map((id) => Number(readNodeFile(id, "pid")));
   };
   const observer = { ...OBSERVER, progress: { ...progress, end } };
-  const row = await executeRun(plan.runs[0]!, observer, real());
+  const row = await executeRun(plan.runs[0]!, observer, createRealTimeOptions());
   expect(row).toMatchObject({
     engine: "memory x3 n3 QUORUM processes memoryBytes=1048576",
     target: "processes",
@@ -95,14 +102,14 @@ test("killing a node of a process cluster during measurement loses no writes", a
   // At durability `os` the engines are scratch stores, which sync only when a node requests it.
   expect(settings).toContain("\nscratch: true\n");
   // An exited child keeps its pid until this process has reaped it.
-  const haveEnded = (): void => {
+  const expectExited = (): void => {
     for (const pid of pids) expect(() => process.kill(pid, 0)).toThrow("ESRCH");
   };
-  await vi.waitFor(haveEnded, { timeout: 600_000 });
+  await vi.waitFor(expectExited, { timeout: 600_000 });
 });
 
 test("partitioning a node for the rest of a run fails requests but loses no data", async () => {
-  const plan = await planned(
+  const plan = await planYamlLines(
     "target: processes",
     "engine: memory",
     "faults: [{kind: partition, of: n3, at: 100ms}]",
@@ -110,7 +117,7 @@ test("partitioning a node for the rest of a run fails requests but loses no data
     "workload: {name: write-read, records: 50, operations: 100, value: 100}",
     "load: {clients: 8, rate: 200}",
   );
-  const row = await executeRun(plan.runs[0]!, OBSERVER, real());
+  const row = await executeRun(plan.runs[0]!, OBSERVER, createRealTimeOptions());
   expect(row.errors).toBeGreaterThan(0);
   expect(row.staleness).toMatchObject({ lostUpdates: 0, gone: 0 });
   expect(row.notes.join()).toContain("slower than one without a partition fault");
@@ -118,7 +125,7 @@ test("partitioning a node for the rest of a run fails requests but loses no data
 });
 
 test("a process cluster over two data centres has clients in both", async () => {
-  const plan = await planned(
+  const plan = await planYamlLines(
     "target: processes",
     "engine: memory",
     "cluster: {nodes: {eu: 1, us: 1}}",
@@ -126,7 +133,7 @@ test("a process cluster over two data centres has clients in both", async () => 
     "workload: {name: write-read, records: 20, operations: 200, value: 100}",
     "load: {clients: 4}",
   );
-  const row = await executeRun(plan.runs[0]!, OBSERVER, real());
+  const row = await executeRun(plan.runs[0]!, OBSERVER, createRealTimeOptions());
   expect(row).toMatchObject({
     operations: 200,
     errors: 0,

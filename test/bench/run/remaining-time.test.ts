@@ -7,11 +7,11 @@ import type { BenchEvent } from "../../../bench/run/events.ts";
 import { type Schedule, Scheduler, stopAfter, type Trial } from "../../../bench/run/scheduler.ts";
 import { waitForEventLoopTick } from "../../../cluster/simulation/world/guard.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { clusterOf, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun } from "./runs.ts";
 
 const PROGRESS_EVERY_MS = 250;
 const ROW = { operations: 1, errors: 0, opsPerSec: 1 } as Row;
-const BASE = runOf(clusterOf(1, 1));
+const BASE = createTestRun(createClusterSpec(1, 1));
 /** A run that is planned to take about 2 s to load and 8 s to measure. */
 const REAL: EstimatedRun = {
   ...BASE,
@@ -91,10 +91,10 @@ interface Trace {
   readonly corrections: readonly string[];
 }
 
-async function trace(
+async function traceEstimates(
   planned: readonly EstimatedRun[],
   createSchedules: (trial: CreateTrial) => Schedule<Trial>[],
-  virtualAtOnce = 1,
+  virtualConcurrency = 1,
 ): Promise<Trace> {
   const clock = new FakeClock();
   const emitted: Omit<Estimate, "trueMs">[] = [];
@@ -109,7 +109,7 @@ async function trace(
     signal: new AbortController().signal,
     emit,
     clock,
-    virtualConcurrency: virtualAtOnce,
+    virtualConcurrency,
     probe: () => expect.fail("no engine should be probed"),
     findCapacityBytes: () => 0,
   });
@@ -117,7 +117,7 @@ async function trace(
     const phases = typeof slowness === "number" ? { load: slowness, measure: slowness } : slowness;
     return createTrial(clock, phases, run);
   });
-  scheduler.begin(estimatePlanMs(planned, virtualAtOnce, () => undefined));
+  scheduler.begin(estimatePlanMs(planned, virtualConcurrency, () => undefined));
   const runAll = async () => {
     for (const schedule of schedules) await scheduler.run(schedule);
   };
@@ -142,15 +142,21 @@ function expectSteady(estimates: readonly Estimate[]): void {
 }
 
 /**
- * Expects that, after `from` of the total time, each estimate is within `error` of the true
+ * Expects that, after `from` of the total time, each estimate is within `errorFraction` of the true
  * remaining time, plus 5 s.
  */
-function expectAccurate({ estimates, totalMs }: Trace, from: number, error: number): void {
-  const late = estimates.filter(({ atMs }) => atMs >= from * totalMs);
+function expectAccurate(
+  { estimates, totalMs }: Trace,
+  fromFraction: number,
+  errorFraction: number,
+): void {
+  const late = estimates.filter(({ atMs }) => atMs >= fromFraction * totalMs);
   expect(late.length).toBeGreaterThan(0);
   for (const { atMs, remainingMs, trueMs } of late) {
     const message = `${remainingMs} ms instead of ${trueMs} ms at ${atMs} ms`;
-    expect(Math.abs(remainingMs - trueMs), message).toBeLessThanOrEqual(error * trueMs + 5000);
+    expect(Math.abs(remainingMs - trueMs), message).toBeLessThanOrEqual(
+      errorFraction * trueMs + 5000,
+    );
   }
 }
 
@@ -159,7 +165,7 @@ function repeat<T>(count: number, item: T): T[] {
 }
 
 function traceRounds(rounds: number, slowness: number | Slowness): Promise<Trace> {
-  return trace(repeat(rounds, REAL), (trial) => [
+  return traceEstimates(repeat(rounds, REAL), (trial) => [
     { planRound: () => [trial(slowness)], rule: stopAfter(rounds) },
   ]);
 }
@@ -186,7 +192,7 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("if one slow load precedes runs of the planned length", async () => {
     const loaded = { ...REAL, isLoaded: true };
-    const found = await trace([REAL, ...repeat(12, loaded)], (trial) => [
+    const found = await traceEstimates([REAL, ...repeat(12, loaded)], (trial) => [
       { planRound: () => [trial({ load: 50, measure: 1 })] },
       { planRound: () => [trial(1, loaded)], rule: stopAfter(12) },
     ]);
@@ -195,13 +201,15 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("during a rate search, whose phases do not indicate when it will end", async () => {
     const search = { ...REAL, search: { tries: 10 } } as EstimatedRun;
-    const found = await trace([search], (trial) => [{ planRound: () => [trial(10, search)] }]);
+    const found = await traceEstimates([search], (trial) => [
+      { planRound: () => [trial(10, search)] },
+    ]);
     const early = found.estimates.filter(({ atMs }) => atMs < 0.9 * found.totalMs);
     expectAccurate({ ...found, estimates: early }, 0, 0);
   });
 
   test("over several schedules in a row", async () => {
-    const found = await trace(repeat(12, REAL), (trial) =>
+    const found = await traceEstimates(repeat(12, REAL), (trial) =>
       repeat(3, { planRound: () => [trial(1), trial(1)], rule: stopAfter(2) }),
     );
     expectAccurate(found, 0, 0);
@@ -209,7 +217,7 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("if the stopping rule requests many more rounds, and then fewer", async () => {
     const findTotal = (rounds: number) => (rounds < 3 ? 4 : rounds < 8 ? 60 : 14);
-    const found = await trace(repeat(4, REAL), (trial) => [
+    const found = await traceEstimates(repeat(4, REAL), (trial) => [
       { planRound: () => [trial(1)], rule: ({ rounds }) => findTotal(rounds) - rounds },
     ]);
     expect(Math.max(...found.estimates.map(({ remainingMs }) => remainingMs))).toBeGreaterThan(
@@ -220,7 +228,7 @@ describe("the estimate is steady, never zero, and converges", () => {
 
   test("with concurrent trials in virtual time", async () => {
     const runs = repeat(16, VIRTUAL);
-    const found = await trace(
+    const found = await traceEstimates(
       runs,
       (trial) => [{ planRound: () => runs.map((run) => trial(1, run)) }],
       4,
@@ -242,7 +250,7 @@ describe("plain output", () => {
   });
 
   test("derives no estimate from trials that were not planned", async () => {
-    const found = await trace(repeat(10, REAL), (trial) => [
+    const found = await traceEstimates(repeat(10, REAL), (trial) => [
       { planRound: () => [{ ...trial(5), runs: [] }] },
       { planRound: () => [trial(1)], rule: stopAfter(10) },
     ]);

@@ -5,7 +5,7 @@ import { awaitSingleRow, executeRealTimeTrial } from "../../../bench/run/execute
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import type { Row } from "../../../reports/model/result.ts";
 
-export function clusterOf(
+export function createClusterSpec(
   r: number,
   w: number,
   changes: Partial<MeasuredCluster> = {},
@@ -20,7 +20,10 @@ export function clusterOf(
   };
 }
 
-export function runOf(cluster: MeasuredCluster, changes: Partial<PlannedRun> = {}): PlannedRun {
+export function createTestRun(
+  cluster: MeasuredCluster,
+  changes: Partial<PlannedRun> = {},
+): PlannedRun {
   return {
     ...({ index: 0, repeat: 1, seed: 1, target: "sim", engine: "memory" } as const),
     engineSettings: {},
@@ -42,9 +45,9 @@ export function runOf(cluster: MeasuredCluster, changes: Partial<PlannedRun> = {
 /** Executes a trial that consists of a single run. */
 export function executeRun(
   run: PlannedRun,
-  ...given: Parameters<typeof executeRealTimeTrial> extends [unknown, ...infer Others]
+  ...args: Parameters<typeof executeRealTimeTrial> extends [unknown, ...infer Others]
     ? Others
     : never
 ): Promise<Row> {
-  return awaitSingleRow(executeRealTimeTrial({ runs: [run] }, ...given));
+  return awaitSingleRow(executeRealTimeTrial({ runs: [run] }, ...args));
 }

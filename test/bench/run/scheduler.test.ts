@@ -56,12 +56,12 @@ function openJournal(disk: MemoryDisk, spec: object = SPEC): Journal | undefined
 
 test("the stopping rule receives the round count and time, and ends the schedule", async () => {
   const { scheduler, createTrial } = setUp();
-  const asked: RoundProgress[] = [];
+  const ruleInputs: RoundProgress[] = [];
   const { results } = await scheduler.run({
     planRound: (round) => [createTrial(`round ${round}`)],
-    rule: (done) => (asked.push(done) < 3 ? 100 : 0),
+    rule: (done) => (ruleInputs.push(done) < 3 ? 100 : 0),
   });
-  expect(asked).toEqual([
+  expect(ruleInputs).toEqual([
     { rounds: 0, roundMs: 0 },
     { rounds: 1, roundMs: 2000 },
     { rounds: 2, roundMs: 2000 },

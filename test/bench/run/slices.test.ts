@@ -1,4 +1,5 @@
-// Goal: `engines` and `run` measure engines in alternating time slices, never two at once.
+// Goal: `listEngineModules` and `run` measure engines in alternating time slices, never two at
+// once.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -51,7 +52,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 /** Expects that reads never overlapped. Returns the number of switches between engines. */
-function changes(): number {
+function countEngineSwitches(): number {
   const lines = fs.readFileSync(log, "utf8").trim().split("\n");
   fs.rmSync(log);
   const reads = lines
@@ -59,17 +60,17 @@ function changes(): number {
     .map(([name, at]) => ({ name, at: Number(at) }));
   reads.sort((a, b) => a.at - b.at);
   expect(reads.length).toBeGreaterThanOrEqual(2 * OPERATIONS);
-  const changed = reads.filter(({ name }, i) => i > 0 && name !== reads[i - 1]!.name);
-  for (const read of changed) {
+  const switches = reads.filter(({ name }, i) => i > 0 && name !== reads[i - 1]!.name);
+  for (const read of switches) {
     expect(read.at - reads[reads.indexOf(read) - 1]!.at).toBeGreaterThanOrEqual(READ_MS);
   }
-  return changed.length;
+  return switches.length;
 }
 
-const engines = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
+const listEngineModules = () => ["first", "second"].map((name) => path.join(dir, `${name}.mjs`));
 
 test("`engines` alternates between engines, and never runs two at once", async () => {
-  const args = ["--engines", engines().join(), "--benchmarks", "readrandom", "--json"];
+  const args = ["--engines", listEngineModules().join(), "--benchmarks", "readrandom", "--json"];
   const sizes = ["--records", "100", "--operations", String(OPERATIONS), "--dir", dir];
   const { out, exit } = await cli("engines", ...args, ...sizes);
   expect(exit).toBe(0);
@@ -79,16 +80,16 @@ test("`engines` alternates between engines, and never runs two at once", async (
     // Each engine is timed only during its own slices.
     expect(elapsedNs).toBeGreaterThan(OPERATIONS * READ_MS * 1e6);
   }
-  expect(changes()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
 });
 
 test("`run` alternates between engines, and never runs two at once", async () => {
   const file = path.join(dir, "file.yaml");
   const workload = `{name: workloadc, records: 100, operations: ${OPERATIONS}}`;
-  fs.writeFileSync(file, `engine: ${JSON.stringify(engines())}\nworkload: ${workload}\n`);
+  fs.writeFileSync(file, `engine: ${JSON.stringify(listEngineModules())}\nworkload: ${workload}\n`);
   const { exit } = await cli("run", file, "--out", path.join(dir, "out"), "--json");
   expect(exit).toBe(0);
-  expect(changes()).toBeGreaterThanOrEqual(4);
+  expect(countEngineSwitches()).toBeGreaterThanOrEqual(4);
 });
 
 test("an engine whose process dies is reported, and the other engines continue", async () => {

@@ -15,7 +15,7 @@ import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import { systemClock } from "../../../engines/storage/machine.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { clusterOf, executeRun, runOf } from "./runs.ts";
+import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const RATE = 100;
@@ -26,40 +26,47 @@ const OBSERVER = {
   progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
 };
 
-function stalledRun(stallMs: number, changes: Partial<PlannedRun> = {}): PlannedRun {
+function createStalledRun(stallMs: number, changes: Partial<PlannedRun> = {}): PlannedRun {
   const pause = { kind: "pause", atMs: 10_000, forMs: stallMs, of: ["n1", "n2", "n3"] } as const;
-  const offer = {
+  const loadModel = {
     ...({ kind: "open", arrivals: "constant", schedule: "shared" } as const),
     ratePerSec: RATE,
   };
-  const run = runOf(clusterOf(2, 2), { offer, clients: 8, faults: stallMs === 0 ? [] : [pause] });
+  const run = createTestRun(createClusterSpec(2, 2), {
+    offer: loadModel,
+    clients: 8,
+    faults: stallMs === 0 ? [] : [pause],
+  });
   const workload = { ...run.workload, name: "workloadc", operations: RATE * SECONDS };
   return { ...run, workload, ...changes };
 }
 
-function p99sMs({ perOperation: [read] }: Row): { service: number; response: number } {
+function computeP99Ms({ perOperation: [read] }: Row): { service: number; response: number } {
   const p99 = (text: string | undefined) => decodeBase64(text!).valueAtPercentile(99) / 1e6;
   return { service: p99(read!.serviceHistogram), response: p99(read!.responseHistogram) };
 }
 
 test("a stall of 1.4 s shows in the p99 response time, not in the service time", async () => {
   const execute = async (run: PlannedRun) => {
-    return p99sMs(
+    return computeP99Ms(
       await executeOnTarget(await createVirtualTarget(run, getLatencyModel("lan")), run, OBSERVER),
     );
   };
-  const [calm, stalled] = [await execute(stalledRun(0)), await execute(stalledRun(STALL_MS))];
-  expect(calm.response).toBeLessThan(10);
+  const [baseline, stalled] = [
+    await execute(createStalledRun(0)),
+    await execute(createStalledRun(STALL_MS)),
+  ];
+  expect(baseline.response).toBeLessThan(10);
   expect(stalled.response).toBeGreaterThan(1000);
-  expect(stalled.service).toBeLessThan(1.2 * calm.service);
+  expect(stalled.service).toBeLessThan(1.2 * baseline.service);
 });
 
 test.skipIf(!isNightly)("nightly: suspending processes has the same effect", async () => {
   const parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-stall-"));
   try {
-    const run = stalledRun(STALL_MS, { target: "processes" });
+    const run = createStalledRun(STALL_MS, { target: "processes" });
     const real = { clock: systemClock, timer: systemTimer, dataParent: parent };
-    const { service, response } = p99sMs(await executeRun(run, OBSERVER, real));
+    const { service, response } = computeP99Ms(await executeRun(run, OBSERVER, real));
     expect(response).toBeGreaterThan(1000);
     expect(service).toBeLessThan(response / 4);
   } finally {

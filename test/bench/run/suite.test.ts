@@ -1,4 +1,4 @@
-// Goal: `engines` combines lists of setting values as `run` does, and its plans include every
+// Goal: `runEngines` combines lists of setting values as `run` does, and its plans include every
 // setting in the settings table.
 
 import fs from "node:fs";
@@ -19,13 +19,13 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const WORKLOAD = { name: ["workloada", "workloadc"], records: 50 };
 
 describe("a plan", () => {
-  const factorsOf = (part: object) => {
+  const listFactors = (part: object) => {
     const all = partSchema.parse({ engine: ["lsm", "null"], workload: WORKLOAD, ...part });
     return listSuiteRuns(all, [], [{ name: "db_bench" }]).map(({ factors }) => factors);
   };
 
   test("has every combination of the values in its lists", () => {
-    expect(factorsOf({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
+    expect(listFactors({ cache: ["1MiB", "2MiB"], load: { clients: [1, 1, 8] } })).toEqual(
       ["lsm", "null", "db_bench"].flatMap((engine) =>
         [2 ** 20, 2 ** 21].flatMap((cacheBytes) =>
           [1, 8].map((clients) => ({ engine, cacheBytes, clients })),
@@ -36,7 +36,7 @@ describe("a plan", () => {
 
   test("applies an engine's settings to that engine only", () => {
     const engine = [{ name: "lsm", memtableBytes: ["1MiB", "2MiB"] }, "null"];
-    expect(factorsOf({ engine })).toEqual([
+    expect(listFactors({ engine })).toEqual([
       { engine: "lsm", "lsm.memtableBytes": 2 ** 20 },
       { engine: "lsm", "lsm.memtableBytes": 2 ** 21 },
       ...[{ engine: "null" }, { engine: "db_bench" }],
@@ -44,7 +44,7 @@ describe("a plan", () => {
   });
 
   test("has no factors if only the engines differ", () => {
-    expect(factorsOf({})).toEqual([undefined, undefined, undefined]);
+    expect(listFactors({})).toEqual([undefined, undefined, undefined]);
   });
 
   test.each(SUITES)("for suite $name has every field of an experiment's run", (suite) => {
@@ -55,9 +55,13 @@ describe("a plan", () => {
     const [run] = listSuiteRuns(part);
     const { runs } = planSuite(suite, { ...run!, benchmarks: [name!], seed: 1 }, 1);
     const [choice] = listCombinations({ value: "engine", paths: [] }, part);
-    const { workload: its, ...others } = makeRun(choice!.value, undefined);
-    expect(runs[0]).toMatchObject(others);
-    expect(runs[0]!.workload).toMatchObject({ name, seconds: its.seconds, valueBytes: 30 });
+    const { workload: expectedWorkload, ...expectedFields } = makeRun(choice!.value, undefined);
+    expect(runs[0]).toMatchObject(expectedFields);
+    expect(runs[0]!.workload).toMatchObject({
+      name,
+      seconds: expectedWorkload.seconds,
+      valueBytes: 30,
+    });
   });
 });
 
@@ -79,21 +83,24 @@ test("each repeat starts with a different setting, whose engines run together", 
   );
 });
 
-async function engines(...args: readonly string[]) {
+async function runEngines(...args: readonly string[]) {
   const sizes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--records", "50"];
-  const ran = await inProcessCli("engines", ...sizes, ...args, "--dir", dir, "--json");
-  return { ...ran, rows: ran.exit === 0 ? resultSchema.parse(JSON.parse(ran.out)).rows : [] };
+  const outcome = await inProcessCli("engines", ...sizes, ...args, "--dir", dir, "--json");
+  return {
+    ...outcome,
+    rows: outcome.exit === 0 ? resultSchema.parse(JSON.parse(outcome.out)).rows : [],
+  };
 }
 
 test("an invalid combination is skipped, and the other combinations run", async () => {
-  const { rows, err } = await engines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
+  const { rows, err } = await runEngines("--engines", "null", "--clients", "1,2", "--cores", "1,2");
   const loads = rows.map(({ cores, concurrency }) => `${cores} for ${concurrency}`);
   expect(loads).toEqual(["1 for 1", "1 for 2", "2 for 2"]);
   expect(err).toContain("skipping engine null: 2 load generators require at least 2 clients");
   const memtables = ["--setting", "lsm.memtableBytes=64KiB,1MiB", "--cache", "1MiB"];
-  const tree = await engines("--engines", "lsm", ...memtables);
-  expect(tree.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
-  expect(tree.err).toContain("skipping engine lsm: conflicting settings for engine lsm");
+  const lsm = await runEngines("--engines", "lsm", ...memtables);
+  expect(lsm.rows.map(({ engine }) => engine)).toEqual(["lsm memtableBytes=65536"]);
+  expect(lsm.err).toContain("skipping engine lsm: conflicting settings for engine lsm");
 });
 
 test.each([
@@ -102,7 +109,7 @@ test.each([
     "16,32KiB",
     '"16,32KiB" has a decimal comma; write 16.32KiB, or add a space after the comma for two values',
   ],
-])("a number that contains a comma is rejected as ambiguous: %s", async (value, says) => {
-  const { exit, err } = await engines("--engines", "null", "--value", value);
-  expect([exit, err]).toEqual([64, `ringbench: --value ${says}\n`]);
+])("a number that contains a comma is rejected as ambiguous: %s", async (value, message) => {
+  const { exit, err } = await runEngines("--engines", "null", "--value", value);
+  expect([exit, err]).toEqual([64, `ringbench: --value ${message}\n`]);
 });

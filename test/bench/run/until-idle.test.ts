@@ -21,29 +21,29 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-idle-"));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
 /** The engine's metrics, as functions of the seconds since the wait began. */
-interface Course {
+interface Scenario {
   readonly debtBytes: (seconds: number) => number | undefined;
   readonly cpuSeconds?: (seconds: number) => number;
   readonly writtenBytes?: (seconds: number) => number | undefined;
-  readonly overAfter?: number;
+  readonly stopAfterSeconds?: number;
 }
 
-async function waitFor(course: Course) {
-  const { debtBytes, cpuSeconds = () => 0, writtenBytes = () => 0 } = course;
-  const { overAfter = Number.POSITIVE_INFINITY } = course;
+async function simulateWait(scenario: Scenario) {
+  const { debtBytes, cpuSeconds = () => 0, writtenBytes = () => 0 } = scenario;
+  const { stopAfterSeconds = Number.POSITIVE_INFINITY } = scenario;
   const time = new VirtualTime(0);
   const seconds = () => time.currentNs / 1e9;
   const reportedDebts: number[] = [];
-  const signs = {
+  const activity = {
     clock: time,
     timer: time,
     cpuNs: () => 1e9 * cpuSeconds(seconds()),
     writtenBytes: () => writtenBytes(seconds()),
   };
   const { workNs, leftBytes } = await time.runUntil(
-    waitUntilIdle(signs, {
+    waitUntilIdle(activity, {
       debtBytes: () => debtBytes(seconds()),
-      shouldStop: () => seconds() > overAfter,
+      shouldStop: () => seconds() > stopAfterSeconds,
       onDebt: (bytes) => reportedDebts.push(bytes),
     }),
   );
@@ -53,7 +53,7 @@ async function waitFor(course: Course) {
 describe("with an engine that reports its compaction debt, the wait", () => {
   test("lasts until the debt is zero, however long that takes", async () => {
     // A five-minute compaction writes slowly, and lowers the debt only when it finishes.
-    const { waited, worked, leftBytes, reportedDebts } = await waitFor({
+    const { waited, worked, leftBytes, reportedDebts } = await simulateWait({
       debtBytes: (seconds) => (seconds < 300 ? 1000 * MB : 0),
       writtenBytes: (seconds) => 1000 * Math.min(seconds, 300),
     });
@@ -65,14 +65,14 @@ describe("with an engine that reports its compaction debt, the wait", () => {
 
   test("continues through pauses of less than ten seconds", async () => {
     const debtBytes = (seconds: number) => Math.max(0, 40 - 10 * Math.floor(seconds / 9)) * MB;
-    expect(await waitFor({ debtBytes })).toMatchObject({
+    expect(await simulateWait({ debtBytes })).toMatchObject({
       leftBytes: 0,
       reportedDebts: [30 * MB, 20 * MB, 10 * MB],
     });
   });
 
   test("ends after ten seconds without progress", async () => {
-    const { waited, worked, leftBytes } = await waitFor({
+    const { waited, worked, leftBytes } = await simulateWait({
       debtBytes: (seconds) => (seconds < 5 ? 9 * MB : 7 * MB),
     });
     expect(leftBytes).toBe(7 * MB);
@@ -83,27 +83,27 @@ describe("with an engine that reports its compaction debt, the wait", () => {
   test("allows two minutes of CPU use without progress, but no endless loop", async () => {
     const cpuSeconds = (seconds: number) => seconds;
     const reading = (seconds: number) => (seconds < 100 ? 9 * MB : 0);
-    const done = await waitFor({ debtBytes: reading, cpuSeconds: (s) => Math.min(s, 100) });
+    const done = await simulateWait({ debtBytes: reading, cpuSeconds: (s) => Math.min(s, 100) });
     expect(done.leftBytes).toBe(0);
-    const looping = await waitFor({ debtBytes: () => 9 * MB, cpuSeconds });
+    const looping = await simulateWait({ debtBytes: () => 9 * MB, cpuSeconds });
     expect(looping).toMatchObject({ leftBytes: 9 * MB, worked: 0 });
     expect(looping.waited).toBeCloseTo(120, 0);
   });
 
   test("allows half an hour of writing without progress, but no more", async () => {
     const writtenBytes = (seconds: number) => MB * seconds;
-    const done = await waitFor({ debtBytes: (s) => (s < 1700 ? 9 * MB : 0), writtenBytes });
+    const done = await simulateWait({ debtBytes: (s) => (s < 1700 ? 9 * MB : 0), writtenBytes });
     expect(done).toMatchObject({ leftBytes: 0 });
     // These compactions create as much debt as they clear.
     const debtBytes = (seconds: number) => (9 + (Math.floor(seconds) % 3)) * MB;
-    const endless = await waitFor({ debtBytes, writtenBytes, overAfter: 7200 });
+    const endless = await simulateWait({ debtBytes, writtenBytes, stopAfterSeconds: 7200 });
     expect(endless.leftBytes).toBeGreaterThan(0);
     expect(endless.worked).toBe(0);
     expect(endless.waited).toBeCloseTo(1800, 0);
   });
 
   test("counts its ten-second timeout from when the debt appears", async () => {
-    const { leftBytes, waited } = await waitFor({
+    const { leftBytes, waited } = await simulateWait({
       // The engine does other work for a minute, and the output of that work needs compacting.
       debtBytes: (seconds) => (seconds > 60 && seconds < 68 ? MB : 0),
       cpuSeconds: (seconds) => Math.min(seconds, 61),
@@ -113,8 +113,8 @@ describe("with an engine that reports its compaction debt, the wait", () => {
   });
 
   test("ends when it is interrupted", async () => {
-    const course = { debtBytes: () => MB, cpuSeconds: (seconds: number) => seconds };
-    const { leftBytes, waited } = await waitFor({ ...course, overAfter: 3 });
+    const scenario = { debtBytes: () => MB, cpuSeconds: (seconds: number) => seconds };
+    const { leftBytes, waited } = await simulateWait({ ...scenario, stopAfterSeconds: 3 });
     expect(leftBytes).toBe(MB);
     expect(waited).toBeCloseTo(3, 0);
   });
@@ -124,14 +124,14 @@ describe("with an engine that does not report its compaction debt, the wait", ()
   const debtBytes = () => undefined;
 
   test("lasts until the engine uses neither CPU nor disk", async () => {
-    expect((await waitFor({ debtBytes })).waited).toBeCloseTo(0.08);
-    const busy = await waitFor({ debtBytes, writtenBytes: (seconds) => Math.min(seconds, 7) });
+    expect((await simulateWait({ debtBytes })).waited).toBeCloseTo(0.08);
+    const busy = await simulateWait({ debtBytes, writtenBytes: (seconds) => Math.min(seconds, 7) });
     expect(busy.worked).toBeCloseTo(7, 1);
     expect(busy.waited).toBeCloseTo(7.08, 1);
   });
 
   test("ends after two minutes", async () => {
-    const { waited } = await waitFor({ debtBytes, cpuSeconds: (seconds) => seconds });
+    const { waited } = await simulateWait({ debtBytes, cpuSeconds: (seconds) => seconds });
     expect(waited).toBeCloseTo(120, 0);
   });
 });

@@ -15,11 +15,11 @@ const TINY = path.resolve("docs/examples/tiny-engine.ts");
 
 let dir = "";
 const file = (name: string) => path.join(dir, name);
-const data = () => ["--dir", file("data")];
+const getDirArgs = () => ["--dir", file("data")];
 
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-list-"));
-  const changed = (body: string) =>
+  const createModuleSource = (body: string) =>
     `import { nullModule } from ${NULL_MODULE};
      export const engine = { ...nullModule, version: () => "1", ${body} };`;
   const supports = (claim: string) => `supports: { ...nullModule.supports, ${claim} }`;
@@ -31,17 +31,20 @@ beforeAll(() => {
         : typeof of[name] === "function" ? of[name].bind(of) : of[name] });
   }`;
   const errors = JSON.stringify(path.resolve("engines/errors.ts"));
-  fs.writeFileSync(file("a.mjs"), changed('name: "mine"'));
-  fs.writeFileSync(file("b.mjs"), changed('name: "mine"'));
+  fs.writeFileSync(file("a.mjs"), createModuleSource('name: "mine"'));
+  fs.writeFileSync(file("b.mjs"), createModuleSource('name: "mine"'));
   fs.symlinkSync(file("a.mjs"), file("link.mjs"));
   fs.writeFileSync(
     file("weak.mjs"),
-    changed(`name: "weak", ${supports('durability: ["memory"]')}`),
+    createModuleSource(`name: "weak", ${supports('durability: ["memory"]')}`),
   );
-  fs.writeFileSync(file("scanless.mjs"), changed(`name: "scanless", ${supports("scan: false")}`));
+  fs.writeFileSync(
+    file("scanless.mjs"),
+    createModuleSource(`name: "scanless", ${supports("scan: false")}`),
+  );
   fs.writeFileSync(
     file("failing.mjs"),
-    `import { EngineError } from ${errors};\n${changed(failing)}`,
+    `import { EngineError } from ${errors};\n${createModuleSource(failing)}`,
   );
   fs.writeFileSync(file("throws.mjs"), '\nfunction f() {\n  throw new Error("broken");\n}\nf();\n');
   fs.writeFileSync(file("syntax.ts"), "const a = 1;\nconst b = ;\n");
@@ -49,8 +52,8 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-async function rowsOf(...args: string[]) {
-  const { exit, out, err } = await cli("engines", ...args, ...data(), "--json");
+async function runAndListRows(...args: string[]) {
+  const { exit, out, err } = await cli("engines", ...args, ...getDirArgs(), "--json");
   expect({ exit, err }).toMatchObject({ exit: 0 });
   return resultSchema
     .parse(JSON.parse(out))
@@ -61,7 +64,7 @@ describe("an engine without scans", () => {
   test("skips workloade with a one-line message, and runs the other workloads", () => {
     const args = ["--engines", `null,${TINY}`, "--suite", "ycsb", "--records", "50"];
     // Use a separate process, because only there can a module import `ringbench` without a build.
-    const argv = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...data(), "--json"];
+    const argv = [path.resolve("bench/cli/main.ts"), "engines", ...args, ...getDirArgs(), "--json"];
     const { status, stdout, stderr } = spawnSync(process.execPath, argv, { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 0 });
     expect(stderr).toContain("skipping tiny workloade: it does not support scans\n");
@@ -86,29 +89,29 @@ describe("names", () => {
   test("two modules with the same name run as two engines", async () => {
     const args = ["--benchmarks", "fillseq", "--records", "50"];
     const both = `${file("a.mjs")},${file("b.mjs")},null`;
-    expect(await rowsOf("--engines", both, ...args)).toEqual([
+    expect(await runAndListRows("--engines", both, ...args)).toEqual([
       `mine (${file("a.mjs")}) fillseq 1`,
       `mine (${file("b.mjs")}) fillseq 1`,
       "null fillseq 1",
     ]);
-    expect(await rowsOf("--engines", file("a.mjs"), ...args)).toEqual(["mine fillseq 1"]);
+    expect(await runAndListRows("--engines", file("a.mjs"), ...args)).toEqual(["mine fillseq 1"]);
   });
 
   test.each([
     ["null,null", "null twice;"],
     ["{dir}/a.mjs,{dir}/../{name}/a.mjs", "twice (as "],
     ["{dir}/a.mjs,{dir}/link.mjs", "twice (as "],
-  ])("%s is rejected, because its rows would look like repeats", async (engines, says) => {
+  ])("%s is rejected, because its rows would look like repeats", async (engines, expected) => {
     const list = engines.replaceAll("{dir}", dir).replaceAll("{name}", path.basename(dir));
     const { exit, err, out } = await cli("engines", "--engines", list);
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
-    expect(err).toContain(says);
+    expect(err).toContain(expected);
     expect(err).toContain("--repeat");
   });
 
   test("a benchmark that is listed twice gets a numbered name", async () => {
     const list = ["--benchmarks", "fillseq,readrandom,readrandom", "--records", "50"];
-    expect(await rowsOf("--engines", "null", ...list, "--repeat", "2")).toEqual([
+    expect(await runAndListRows("--engines", "null", ...list, "--repeat", "2")).toEqual([
       "null fillseq 1",
       "null fillseq 2",
       "null readrandom 1",
@@ -129,18 +132,18 @@ describe("when nothing was run", () => {
       ["--engines", "D/scanless.mjs", "--benchmarks", "readseq"],
       "does not support scans",
     ],
-  ])("%s: exits with 2 (inconclusive)", async (_what, args, says) => {
-    const argv = args.map((word) => word.replace("D/", `${dir}/`));
-    const { exit, out, err } = await cli("engines", ...argv, "--records", "10", ...data());
+  ])("%s: exits with 2 (inconclusive)", async (_what, args, expected) => {
+    const argv = args.map((arg) => arg.replace("D/", `${dir}/`));
+    const { exit, out, err } = await cli("engines", ...argv, "--records", "10", ...getDirArgs());
     expect({ exit, out }).toEqual({ exit: 2, out: "" });
-    expect(err).toContain(says);
+    expect(err).toContain(expected);
     expect(err).toMatch(/nothing was run[^\n]*\n$/);
   });
 });
 
 describe("a module that fails to load", () => {
   test("because of a syntax error is reported with Node's message, file and line", () => {
-    const argv = ["engines", "--engines", file("syntax.ts"), ...data()];
+    const argv = ["engines", "--engines", file("syntax.ts"), ...getDirArgs()];
     const { status, stderr } = spawnSync(process.execPath, [MAIN, ...argv], { encoding: "utf8" });
     expect({ status, stderr }).toMatchObject({ status: 70 });
     expect(stderr).toContain(`cannot load engine ${file("syntax.ts")}: Expression expected;`);
@@ -149,23 +152,28 @@ describe("a module that fails to load", () => {
 
   test.each([["throws.mjs", "broken", "at f (", "/throws.mjs:3:9"]])(
     "%s is reported with the error, file and line, and exit code 70",
-    async (name, ...says) => {
-      const { exit, out, err } = await cli("engines", "--engines", `null,${file(name)}`, ...data());
+    async (name, ...expected) => {
+      const { exit, out, err } = await cli(
+        "engines",
+        "--engines",
+        `null,${file(name)}`,
+        ...getDirArgs(),
+      );
       expect({ exit, out, lines: err.trimEnd().split("\n").length }).toEqual({
         exit: 70,
         out: "",
         lines: 1,
       });
-      for (const each of says) expect(err).toContain(each);
-      const ycsb = ["load", "--engine", file(name), "--preset", "workloada", ...data()];
+      for (const each of expected) expect(err).toContain(each);
+      const ycsb = ["load", "--engine", file(name), "--preset", "workloada", ...getDirArgs()];
       expect((await cli("ycsb", ...ycsb)).err).toBe(err);
     },
   );
 
   test('because it does not exist is reported as "no such file"', async () => {
-    for (const verb of [["engines", "--engines"], ["conform"], ["ycsb", "load", "--engine"]]) {
-      const rest = verb[0] === "ycsb" ? ["--preset", "workloada", ...data()] : [];
-      const { exit, err } = await cli(...verb, "./none.ts", ...rest);
+    for (const command of [["engines", "--engines"], ["conform"], ["ycsb", "load", "--engine"]]) {
+      const rest = command[0] === "ycsb" ? ["--preset", "workloada", ...getDirArgs()] : [];
+      const { exit, err } = await cli(...command, "./none.ts", ...rest);
       expect({ exit, err }).toEqual({
         exit: 64,
         err: "ringbench: engine ./none.ts: no such file\n",
@@ -184,21 +192,21 @@ describe("flags that would have no effect are rejected", () => {
     ["ycsb run --engine null --preset workloada -threads 2 -p threadcount=3", "threadcount"],
     ["ycsb run --engine null --preset workloada -target 2 -p target=3", "-target", "-p target"],
     ["ycsb run --engine null --preset workloada -P workloads/x", "--preset", "-P"],
-  ])("%s", async (words, ...says) => {
-    const { exit, out, err } = await cli(...words.split(" "));
+  ])("%s", async (commandLine, ...expected) => {
+    const { exit, out, err } = await cli(...commandLine.split(" "));
     expect({ exit, out, lines: err.trimEnd().split("\n").length }).toEqual({
       exit: 64,
       out: "",
       lines: 1,
     });
-    for (const each of says) expect(err).toContain(each);
+    for (const each of expected) expect(err).toContain(each);
   });
 });
 
 test("a setting in bytes accepts a unit suffix", async () => {
   const args = ["--engines", "lsm", "--benchmarks", "fillseq", "--records", "50"];
   const setting = ["--setting", "lsm.memtableBytes=1MiB", "--setting", "lsm.blockBytes=8K"];
-  const { exit, out, err } = await cli("engines", ...args, ...setting, ...data(), "--json");
+  const { exit, out, err } = await cli("engines", ...args, ...setting, ...getDirArgs(), "--json");
   expect({ exit, err }).toMatchObject({ exit: 0 });
   const { config } = resultSchema.parse(JSON.parse(out));
   expect(config.engineSettings).toEqual({ lsm: { memtableBytes: 2 ** 20, blockBytes: 8192 } });
@@ -206,7 +214,14 @@ test("a setting in bytes accepts a unit suffix", async () => {
 
 test("engine settings also apply to every node of the engine's cluster", async () => {
   const args = ["--engines", "lsm", "--nodes", "1", "--suite", "ycsb", "--benchmarks", "workloada"];
-  const sizes = ["--records", "500", "--setting", "lsm.memtableBytes=64KiB", ...data(), "--json"];
+  const sizes = [
+    "--records",
+    "500",
+    "--setting",
+    "lsm.memtableBytes=64KiB",
+    ...getDirArgs(),
+    "--json",
+  ];
   const { out } = await cli("engines", ...args, ...sizes);
   const { rows } = resultSchema.parse(JSON.parse(out));
   expect(rows.map(({ engine }) => engine)).toEqual(["lsm", "lsm x1 n1 QUORUM"]);

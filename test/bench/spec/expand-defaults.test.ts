@@ -3,12 +3,12 @@
 import { expect, test } from "vitest";
 import { buildRecordedExperiment } from "../../../bench/plan/recorded-experiment.ts";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
-import { planned } from "../plan/plans.ts";
+import { planYamlLines } from "../plan/plans.ts";
 
-async function writtenOf(...lines: readonly string[]) {
-  const plan = await planned(...lines);
+async function recordAndReplan(...lines: readonly string[]) {
+  const plan = await planYamlLines(...lines);
   const written = buildRecordedExperiment(parseExperiment(lines.join("\n")), plan.runs);
-  return { plan, written, again: await planned(JSON.stringify(written)) };
+  return { plan, written, again: await planYamlLines(JSON.stringify(written)) };
 }
 
 test.each([
@@ -30,12 +30,16 @@ test.each([
     ],
   ],
 ])("%s: the recorded experiment plans the same runs", async (_, lines) => {
-  const { plan, again } = await writtenOf(...lines);
+  const { plan, again } = await recordAndReplan(...lines);
   expect(again).toEqual(plan);
 });
 
 test("defaults that derive from other settings are recorded too", async () => {
-  const { written } = await writtenOf("target: sim", "cluster: {nodes: 2}", "workload: workloada");
+  const { written } = await recordAndReplan(
+    "target: sim",
+    "cluster: {nodes: 2}",
+    "workload: workloada",
+  );
   expect(written).toMatchObject({
     keyspace: [{ n: 2 }],
     consistency: [{ level: "QUORUM" }],

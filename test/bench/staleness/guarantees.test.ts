@@ -20,7 +20,7 @@ const SEEDS = [1, 2, 3, 4, 5];
 
 interface State {
   /** The numbers of all writes that the store has received, including overwritten ones. */
-  readonly had: ReadonlySet<number>;
+  readonly received: ReadonlySet<number>;
   readonly values: readonly { readonly number: number; readonly value: Uint8Array }[];
 }
 
@@ -44,28 +44,28 @@ interface Session {
   readonly read: Set<number>;
 }
 
-interface Shape {
+interface SimulationOptions {
   readonly keepsSiblings: boolean;
   /** The fraction of reads that a stale replica serves. */
-  readonly late: number;
-  readonly deletes: number;
+  readonly staleFraction: number;
+  readonly deleteFraction: number;
 }
 
 /** Simulates clients and a store, and counts the reads that violate each guarantee. */
-class Play {
+class Simulation {
   readonly #random: Random;
-  readonly #shape: Shape;
+  readonly #options: SimulationOptions;
   readonly #clock = { ns: 0, now: () => this.#clock.ns };
   readonly #sessions: readonly Session[];
-  readonly #states: State[] = [{ had: new Set(), values: [] }];
+  readonly #states: State[] = [{ received: new Set(), values: [] }];
   readonly oracle: StalenessOracle;
-  readonly broken = { ownWritesMissed: 0, readsGoneBack: 0 };
+  readonly violations = { ownWritesMissed: 0, readsGoneBack: 0 };
   writes = 0;
 
-  constructor(seed: number, shape: Shape) {
+  constructor(seed: number, options: SimulationOptions) {
     this.#random = new Random(seed);
-    this.#shape = shape;
-    this.oracle = new StalenessOracle(this.#clock, shape.keepsSiblings);
+    this.#options = options;
+    this.oracle = new StalenessOracle(this.#clock, options.keepsSiblings);
     this.#sessions = Array.from({ length: CLIENTS + 1 }, () => ({
       ...({ next: "begin", isWrite: false, value: undefined, number: 0 } as const),
       context: undefined,
@@ -74,19 +74,19 @@ class Play {
       own: new Set<number>(),
       read: new Set<number>(),
     }));
-    for (let step = 0; step < STEPS; step++) this.#go(step);
+    for (let step = 0; step < STEPS; step++) this.#runStep(step);
   }
 
   get state(): State {
     return this.#states.at(-1)!;
   }
 
-  #go(step: number): void {
+  #runStep(step: number): void {
     this.#clock.ns += 1000;
     const client = step % SLOW_STEPS === 0 ? CLIENTS : this.#random.nextBelow(CLIENTS);
     const session = this.#sessions[client]!;
     if (session.next === "begin") this.#begin(client, session);
-    else if (session.next === "apply") this.#happen(session);
+    else if (session.next === "apply") this.#apply(session);
     else this.#end(client, session);
     session.next = ({ begin: "apply", apply: "end", end: "begin" } as const)[session.next];
   }
@@ -98,24 +98,26 @@ class Play {
       this.oracle.beginRead(client, 1, KEY);
       return;
     }
-    const given = this.#random.nextDouble() < this.#shape.deletes ? undefined : VALUE;
+    const given = this.#random.nextDouble() < this.#options.deleteFraction ? undefined : VALUE;
     session.value = this.oracle.beginWrite(client, 1, KEY, given, session.seen);
     session.number = ++this.writes;
   }
 
-  #happen(session: Session): void {
+  #apply(session: Session): void {
     const { state } = this;
-    const { late, keepsSiblings } = this.#shape;
+    const { staleFraction, keepsSiblings } = this.#options;
     if (!session.isWrite) {
-      const isLate = this.#random.nextDouble() < late;
+      const isStale = this.#random.nextDouble() < staleFraction;
       const earlier = this.#states[this.#random.nextBelow(this.#states.length)]!;
-      session.found = isLate ? earlier : state;
+      session.found = isStale ? earlier : state;
       return;
     }
     const { number, value, context } = session;
-    const kept = keepsSiblings ? state.values.filter((each) => !context!.had.has(each.number)) : [];
+    const kept = keepsSiblings
+      ? state.values.filter((each) => !context!.received.has(each.number))
+      : [];
     const values = value === undefined ? kept : [...kept, { number, value }];
-    this.#states.push({ had: new Set([...state.had, number]), values });
+    this.#states.push({ received: new Set([...state.received, number]), values });
   }
 
   #end(client: number, session: Session): void {
@@ -126,28 +128,28 @@ class Play {
       session.context = undefined;
       return;
     }
-    session.seen = this.oracle.endRead(client, valuesOf(found));
+    session.seen = this.oracle.endRead(client, listValues(found));
     session.context = found;
-    if ([...own].some((each) => !found.had.has(each))) this.broken.ownWritesMissed++;
-    if ([...read].some((each) => !found.had.has(each))) this.broken.readsGoneBack++;
-    for (const number of found.had) read.add(number);
+    if ([...own].some((each) => !found.received.has(each))) this.violations.ownWritesMissed++;
+    if ([...read].some((each) => !found.received.has(each))) this.violations.readsGoneBack++;
+    for (const number of found.received) read.add(number);
   }
 }
 
-function valuesOf({ values }: State): Uint8Array[] {
+function listValues({ values }: State): Uint8Array[] {
   return values.map(({ value }) => value);
 }
 
 describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
   test.each([
-    { keepsSiblings: true, deletes: 0 },
-    { keepsSiblings: true, deletes: 0.2 },
-    { keepsSiblings: false, deletes: 0 },
-    { keepsSiblings: false, deletes: 0.2 },
-  ])("a store that is never stale has no violations: %o", (shape) => {
-    const { oracle, state, writes } = new Play(seed, { ...shape, late: 0 });
+    { keepsSiblings: true, deleteFraction: 0 },
+    { keepsSiblings: true, deleteFraction: 0.2 },
+    { keepsSiblings: false, deleteFraction: 0 },
+    { keepsSiblings: false, deleteFraction: 0.2 },
+  ])("a store that is never stale has no violations: %o", (options) => {
+    const { oracle, state, writes } = new Simulation(seed, { ...options, staleFraction: 0 });
     expect(writes).toBeGreaterThan(500);
-    for (const each of oracle.listWrittenKeys()) oracle.checkFinalValues(each, valuesOf(state));
+    for (const each of oracle.listWrittenKeys()) oracle.checkFinalValues(each, listValues(state));
     expect(oracle.computeStaleness()).toMatchObject({
       staleReads: 0,
       ownWritesMissed: 0,
@@ -157,18 +159,26 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
   });
 
   test("with siblings, the oracle counts exactly the reads that violate a guarantee", () => {
-    const { oracle, broken } = new Play(seed, { keepsSiblings: true, late: 0.1, deletes: 0 });
-    expect(broken.ownWritesMissed).toBeGreaterThan(10);
-    expect(broken.readsGoneBack).toBeGreaterThan(10);
-    expect(oracle.computeStaleness()).toMatchObject(broken);
+    const { oracle, violations } = new Simulation(seed, {
+      keepsSiblings: true,
+      staleFraction: 0.1,
+      deleteFraction: 0,
+    });
+    expect(violations.ownWritesMissed).toBeGreaterThan(10);
+    expect(violations.readsGoneBack).toBeGreaterThan(10);
+    expect(oracle.computeStaleness()).toMatchObject(violations);
   });
 
   test("without siblings, the oracle counts most violations, and never too many", () => {
-    const { oracle, broken } = new Play(seed, { keepsSiblings: false, late: 0.1, deletes: 0 });
+    const { oracle, violations } = new Simulation(seed, {
+      keepsSiblings: false,
+      staleFraction: 0.1,
+      deleteFraction: 0,
+    });
     const { ownWritesMissed, readsGoneBack } = oracle.computeStaleness();
-    expect(ownWritesMissed).toBeLessThanOrEqual(broken.ownWritesMissed);
-    expect(ownWritesMissed).toBeGreaterThan(broken.ownWritesMissed / 2);
-    expect(readsGoneBack).toBeLessThanOrEqual(broken.readsGoneBack);
-    expect(readsGoneBack).toBeGreaterThan(broken.readsGoneBack / 2);
+    expect(ownWritesMissed).toBeLessThanOrEqual(violations.ownWritesMissed);
+    expect(ownWritesMissed).toBeGreaterThan(violations.ownWritesMissed / 2);
+    expect(readsGoneBack).toBeLessThanOrEqual(violations.readsGoneBack);
+    expect(readsGoneBack).toBeGreaterThan(violations.readsGoneBack / 2);
   });
 });

@@ -6,11 +6,11 @@ import { HistoryLog } from "../../../bench/staleness/history-log.ts";
 import { checkRegisterHistory } from "../../../bench/staleness/registers.ts";
 import { checkLinearizability } from "../../../cluster/checking/linearizability.ts";
 
-const keyOf = (i: number) => new TextEncoder().encode(`user${i}`);
+const createKey = (i: number) => new TextEncoder().encode(`user${i}`);
 
 function fill(log: HistoryLog, keys: number, staleKey?: number): void {
   for (let write = 1; write <= 20 * keys; write++) {
-    const key = keyOf(write % keys);
+    const key = createKey(write % keys);
     log.write(0, key, write);
     // Another client reads concurrently, and sees either this write or the previous one.
     log.read(1, key);
@@ -23,13 +23,13 @@ function fill(log: HistoryLog, keys: number, staleKey?: number): void {
   }
 }
 
-function newLog(eventsMax?: number): HistoryLog {
+function createLog(eventsMax?: number): HistoryLog {
   let now = 0;
   return new HistoryLog({ now: () => (now += 1000) }, eventsMax);
 }
 
 test("below its size limit, a log keeps every event", () => {
-  const log = newLog();
+  const log = createLog();
   fill(log, 10);
   expect(log.events).toHaveLength(10 * 20 * 6);
   expect(log.events.every(({ index }, at) => index === at)).toBe(true);
@@ -37,7 +37,7 @@ test("below its size limit, a log keeps every event", () => {
 });
 
 test("above its size limit, a log drops entire keys and keeps the rest complete", () => {
-  const log = newLog(2000);
+  const log = createLog(2000);
   fill(log, 100);
   expect(log.events.length).toBeGreaterThan(200);
   expect(log.events.length).toBeLessThanOrEqual(2000);
@@ -47,12 +47,12 @@ test("above its size limit, a log drops entire keys and keeps the rest complete"
 });
 
 test("the history of a single key is checked up to the size limit", () => {
-  const log = newLog(1000);
+  const log = createLog(1000);
   fill(log, 1);
   for (let write = 21; write < 1000; write++) {
-    log.write(0, keyOf(0), write);
+    log.write(0, createKey(0), write);
     log.recordSuccess(0);
-    log.read(1, keyOf(0));
+    log.read(1, createKey(0));
     log.recordSuccess(1, [write === 100 ? 1 : write]);
   }
   expect(log.events).toHaveLength(1000);
@@ -60,7 +60,7 @@ test("the history of a single key is checked up to the size limit", () => {
 });
 
 test("binary keys remain distinct", () => {
-  const log = newLog();
+  const log = createLog();
   for (const [i, key] of [[0, 200], [0, 201], [0xef, 0xbb, 0xbf], []].entries()) {
     log.write(0, Uint8Array.from(key), i + 1);
     log.recordSuccess(0);
@@ -70,7 +70,7 @@ test("binary keys remain distinct", () => {
 });
 
 test("a stale read is shown with the two writes that prove it stale", () => {
-  const log = newLog();
+  const log = createLog();
   fill(log, 10, 3);
   const { verdict, example } = checkRegisterHistory(log);
   expect(verdict).toBe(false);
@@ -82,10 +82,10 @@ test("a stale read is shown with the two writes that prove it stale", () => {
 });
 
 test("a client whose request had an unknown outcome continues as a new process", () => {
-  const log = newLog();
-  log.write(0, keyOf(1), 1);
+  const log = createLog();
+  log.write(0, createKey(1), 1);
   log.recordUnknownOutcome(0, "no answer");
-  log.read(0, keyOf(1));
+  log.read(0, createKey(1));
   log.recordSuccess(0, [1]);
   expect(log.events.map(({ process, type }) => `${process} ${type}`)).toEqual([
     "0 invoke",

@@ -6,11 +6,17 @@ import { describe, expect, test } from "vitest";
 import { LatencyFileError, readLatencies } from "../../../bench/staleness/latency-file.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
-const HEAD = "leg,quantile,latencyMs";
-const leg = (name: string) => [`${name},0,1`, `${name},0.5,2`, `${name},1,4`];
-const GOOD = [HEAD, ...leg("W"), ...leg("A"), ...leg("R"), ...leg("S")];
+const HEADER = "leg,quantile,latencyMs";
+const createLegRows = (name: string) => [`${name},0,1`, `${name},0.5,2`, `${name},1,4`];
+const VALID_LINES = [
+  HEADER,
+  ...createLegRows("W"),
+  ...createLegRows("A"),
+  ...createLegRows("R"),
+  ...createLegRows("S"),
+];
 
-function problemOf(text: string): LatencyFileError {
+function catchFileError(text: string): LatencyFileError {
   try {
     readLatencies(text);
   } catch (error) {
@@ -21,11 +27,11 @@ function problemOf(text: string): LatencyFileError {
 }
 
 /** Returns the valid file with one line replaced; lines are numbered from 1. */
-const withLine = (line: number, text: string) => GOOD.with(line - 1, text).join("\n");
+const withLine = (line: number, text: string) => VALID_LINES.with(line - 1, text).join("\n");
 
 describe("a valid file", () => {
   test("yields a latency distribution for each leg", () => {
-    const model = readLatencies(GOOD.join("\n"));
+    const model = readLatencies(VALID_LINES.join("\n"));
     expect(model.description).toBe("measured, one way");
     expect(model.remoteMs).toBe(0);
     expect(model.write.out.survival(2)).toBeCloseTo(0.5, 12);
@@ -33,7 +39,7 @@ describe("a valid file", () => {
   });
 
   test("may have comments, blank lines, spaces, CRLF line endings and a byte order mark", () => {
-    const lines = ["# measured", "", "leg , quantile, latencyMs", ...GOOD.slice(1), ""];
+    const lines = ["# measured", "", "leg , quantile, latencyMs", ...VALID_LINES.slice(1), ""];
     const text = `\uFEFF${lines.join("\r\n").replaceAll(",0.5,", " , 5e-1 , ")}`;
     expect(readLatencies(text).write.out.survival(2)).toBeCloseTo(0.5, 12);
   });
@@ -43,12 +49,12 @@ describe("a valid file", () => {
     ["tabs", "\t", ",", ""],
     ["commas and quotes", ",", ",", '"'],
     ["semicolons and decimal points", ";", ".", ""],
-  ])("may come from any spreadsheet: %s", ([, delimiter, sign, quote]) => {
+  ])("may come from any spreadsheet: %s", ([, delimiter, decimalSeparator, quote]) => {
     const rows = ["W", "A", "R", "S"].flatMap((name) => {
       return [`${name} 0 0.5`, `${name} 0.5 1.234`, `${name} 1 1.5`];
     });
     const cells = ["leg quantile latencyMs", ...rows].map((row) => {
-      const written = row.replaceAll(".", sign).split(" ");
+      const written = row.replaceAll(".", decimalSeparator).split(" ");
       return written.map((cell) => quote + cell + quote).join(delimiter);
     });
     expect(readLatencies(cells.join("\r\n")).write.out.survival(1.234)).toBeCloseTo(0.5, 12);
@@ -56,23 +62,27 @@ describe("a valid file", () => {
 
   test("may interleave its legs, and repeat a latency", () => {
     const rows = ["W,0,1", "A,0,0", "R,0,0", "S,0,0", "A,1,0", "W,1,1", "S,1,0", "R,1,0"];
-    const model = readLatencies([HEAD, ...rows].join("\n"));
+    const model = readLatencies([HEADER, ...rows].join("\n"));
     expect(model.write.out.survival(0.999)).toBe(1);
     expect(model.write.out.survival(1.001)).toBe(0);
   });
 
   test("may have round trips, which are halved", () => {
-    const model = readLatencies([HEAD, ...leg("WA"), ...leg("RS")].join("\n"));
+    const model = readLatencies(
+      [HEADER, ...createLegRows("WA"), ...createLegRows("RS")].join("\n"),
+    );
     expect(model.description).toBe("measured, round trips of writes and reads, halved");
     expect(model.write.back).toBeUndefined();
     expect(model.write.out.survival(1)).toBeCloseTo(0.5, 12);
-    const mixed = readLatencies([HEAD, ...leg("WA"), ...leg("R"), ...leg("S")].join("\n"));
+    const mixed = readLatencies(
+      [HEADER, ...createLegRows("WA"), ...createLegRows("R"), ...createLegRows("S")].join("\n"),
+    );
     expect(mixed.description).toBe("measured, round trips of writes, halved");
     expect(mixed.read.back).toBeDefined();
   });
 });
 
-const BAD: readonly (readonly [string, string, number, RegExp])[] = [
+const INVALID_FILES: readonly (readonly [string, string, number, RegExp])[] = [
   ["a negative latency", withLine(3, "W,0.5,-2"), 3, /latencyMs "-2" is negative/],
   ["a negative quantile", withLine(5, "A,-0.1,2"), 5, /quantile "-0.1" is negative/],
   ["a missing latency", withLine(6, "A,0.5,"), 6, /latencyMs is missing/],
@@ -117,10 +127,10 @@ const BAD: readonly (readonly [string, string, number, RegExp])[] = [
     10,
     /leg R ends at quantile 0\.99/,
   ],
-  ["a leg without rows", GOOD.slice(0, 10).join("\n"), 10, /has no rows for leg S/],
-  ["two legs without rows", GOOD.slice(0, 7).join("\n"), 7, /no rows for leg R and S/],
-  ["a header without rows", `# nothing\n${HEAD}\n`, 2, /no rows for leg W and A/],
-  ["a missing header", GOOD.slice(1).join("\n"), 1, /"W,0,1" is not a valid header/],
+  ["a leg without rows", VALID_LINES.slice(0, 10).join("\n"), 10, /has no rows for leg S/],
+  ["two legs without rows", VALID_LINES.slice(0, 7).join("\n"), 7, /no rows for leg R and S/],
+  ["a header without rows", `# nothing\n${HEADER}\n`, 2, /no rows for leg W and A/],
+  ["a missing header", VALID_LINES.slice(1).join("\n"), 1, /"W,0,1" is not a valid header/],
   [
     "an ambiguous point",
     "leg;quantile;latencyMs\nW;0;1.234",
@@ -138,7 +148,7 @@ const BAD: readonly (readonly [string, string, number, RegExp])[] = [
   ["an empty file", "", 1, /the file is empty/],
   [
     "a round trip in addition to one of its legs",
-    `${GOOD.join("\n")}\nWA,0,1\nWA,1,2`,
+    `${VALID_LINES.join("\n")}\nWA,0,1\nWA,1,2`,
     15,
     /both the round trip WA and its leg W/,
   ],
@@ -150,8 +160,8 @@ const BAD: readonly (readonly [string, string, number, RegExp])[] = [
   ],
 ];
 
-test.each(BAD)("rejects %s, with the line number", (_name, text, line, message) => {
-  const problem = problemOf(text);
+test.each(INVALID_FILES)("rejects %s, with the line number", (_name, text, line, message) => {
+  const problem = catchFileError(text);
   expect(problem.message).toMatch(message);
   expect(problem.line).toBe(line);
   expect(problem.message.startsWith(`line ${line}: `)).toBe(true);
@@ -161,15 +171,15 @@ test.each(BAD)("rejects %s, with the line number", (_name, text, line, message) 
 
 test("arbitrary input either yields valid distributions or is rejected", () => {
   fuzz({
-    samples: [GOOD, [HEAD, ...leg("WA"), ...leg("RS")]].map((lines) =>
+    samples: [VALID_LINES, [HEADER, ...createLegRows("WA"), ...createLegRows("RS")]].map((lines) =>
       Buffer.from(lines.join("\n")),
     ),
-    refusals: ["PBS_LATENCY_FILE"],
-    takes(input) {
+    rejectionCodes: ["PBS_LATENCY_FILE"],
+    accepts(input) {
       const { write, read } = readLatencies(Buffer.from(input).toString());
       return [write.out, read.out].every((each) => {
-        const share = each.survival(2);
-        return share >= 0 && share <= 1;
+        const fraction = each.survival(2);
+        return fraction >= 0 && fraction <= 1;
       });
     },
   });

@@ -212,12 +212,12 @@ describe("with a store that holds one value per key", () => {
   });
 
   test("values left by an earlier run are not writes in the history", () => {
-    const left = setUp().write(ANN);
+    const leftover = setUp().write(ANN);
     const { clock, oracle, read } = setUp();
     oracle.history = new HistoryLog(clock);
     oracle.beginWrite(ANN, 2, new TextEncoder().encode("other"), VALUE, undefined);
     oracle.endWrite(ANN);
-    read(BOB, left);
+    read(BOB, leftover);
     expect(oracle.history.events.at(-1)).toMatchObject({ f: "get", siblings: [] });
   });
 
@@ -329,10 +329,10 @@ describe("with a store that keeps siblings", () => {
     oracle.beginWrite(BOB, 1, KEY, undefined, seen[1]);
     for (const client of [ANN, BOB]) oracle.endWrite(client);
     read(ANN);
-    const beside = oracle.beginWrite(CAT, 1, KEY, VALUE, seen[2])!;
+    const concurrent = oracle.beginWrite(CAT, 1, KEY, VALUE, seen[2])!;
     oracle.endWrite(CAT);
-    read(ANN, beside);
-    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [beside]);
+    read(ANN, concurrent);
+    for (const writes of oracle.listWrittenKeys()) oracle.checkFinalValues(writes, [concurrent]);
     expect(oracle.computeStaleness()).toMatchObject({
       staleReads: 0,
       readsGoneBack: 0,

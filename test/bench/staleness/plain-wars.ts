@@ -8,14 +8,14 @@ export interface PlainSample {
   /** Time from the write to the W-th acknowledgement, for each W. */
   readonly ackedMs: readonly number[];
   /** Time from the read to the R-th response, for each R. */
-  readonly answeredMs: readonly number[];
+  readonly respondedMs: readonly number[];
   /** Whether a read that starts `tMs` after the acknowledgement sees the write. */
   sees(r: number, w: number, tMs: number): boolean;
 }
 
 const ascending = (a: number, b: number) => a - b;
 
-export function plainSample(model: LatencyModel, n: number, random: Random): PlainSample {
+export function drawPlainSample(model: LatencyModel, n: number, random: Random): PlainSample {
   const { write, read, remoteMs } = model;
   const writeHome = random.nextBelow(n);
   const readHome = random.nextBelow(n);
@@ -24,23 +24,23 @@ export function plainSample(model: LatencyModel, n: number, random: Random): Pla
     const a = write.back?.drawMs(random) ?? w;
     const r = read.out.drawMs(random);
     const s = read.back?.drawMs(random) ?? r;
-    const writeFarMs = i === writeHome ? 0 : remoteMs;
-    const readFarMs = i === readHome ? 0 : remoteMs;
+    const writeRemoteMs = i === writeHome ? 0 : remoteMs;
+    const readRemoteMs = i === readHome ? 0 : remoteMs;
     return {
-      arrivedMs: w + writeFarMs,
-      ackMs: w + a + 2 * writeFarMs,
-      readMs: r + readFarMs,
-      responseMs: r + s + 2 * readFarMs,
+      arrivedMs: w + writeRemoteMs,
+      ackMs: w + a + 2 * writeRemoteMs,
+      readMs: r + readRemoteMs,
+      responseMs: r + s + 2 * readRemoteMs,
     };
   });
   const ackedMs = replicas.map(({ ackMs }) => ackMs).sort(ascending);
-  const byAnswer = replicas.toSorted((a, b) => a.responseMs - b.responseMs);
+  const byResponseTime = replicas.toSorted((a, b) => a.responseMs - b.responseMs);
   return {
     ackedMs,
-    answeredMs: byAnswer.map(({ responseMs }) => responseMs),
+    respondedMs: byResponseTime.map(({ responseMs }) => responseMs),
     sees: (r, w, tMs) => {
       for (let i = 0; i < r; i++) {
-        const { readMs, arrivedMs } = byAnswer[i]!;
+        const { readMs, arrivedMs } = byResponseTime[i]!;
         if (ackedMs[w - 1]! + tMs + readMs >= arrivedMs) return true;
       }
       return false;

@@ -18,17 +18,17 @@ import { PUBLISHED_ROWS } from "./published.ts";
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 /** A wrong formula fails with every seed, so two seeds distinguish it from bad luck. */
 const SEEDS = NIGHTLY ? [1, 2, 3, 17, 4711, 2 ** 40] : [1, 4711];
-const DAILY_SAMPLES = 150_000;
+const QUICK_SAMPLES = 150_000;
 /**
  * The "exact" quantiles were also simulated, with 4 million samples, and are accurate to about 1 %.
  */
 const T_TOLERANCE = 0.02;
 
-const model = (name: string) => PUBLISHED_MODELS.get(name)!;
+const getModel = (name: string) => PUBLISHED_MODELS.get(name)!;
 
 function expectPublished(name: string, rows: readonly PredictionRow[], label: string): void {
   const tolerance = name === "ymmr" ? 0.02 : 0.01;
-  const close = (given: number, known: number, text: string) =>
+  const expectClose = (given: number, known: number, text: string) =>
     expect(Math.abs(given / known - 1), `${text}: ${given}, expected ${known}`).toBeLessThan(
       tolerance,
     );
@@ -37,8 +37,8 @@ function expectPublished(name: string, rows: readonly PredictionRow[], label: st
   for (const { r, w, readMs, writeMs, tMs } of known) {
     const text = `${name}, ${label}, R=${r} W=${w}`;
     const row = rows.find((each) => each.r === r && each.w === w)!;
-    close(row.readP999Ms, readMs, `${text} read`);
-    close(row.writeP999Ms, writeMs, `${text} write`);
+    expectClose(row.readP999Ms, readMs, `${text} read`);
+    expectClose(row.writeP999Ms, writeMs, `${text} write`);
     expect(row.t999Ms, text).toBeGreaterThanOrEqual(tMs[0] * (1 - T_TOLERANCE));
     expect(row.t999Ms, text).toBeLessThanOrEqual(tMs[1] * (1 + T_TOLERANCE));
     if (r + w > 3) expect(row.pConsistentAtZero, text).toBe(1);
@@ -51,9 +51,9 @@ function expectPublished(name: string, rows: readonly PredictionRow[], label: st
 describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
   test.each(SEEDS)("all rows match the published values, seed %i", (seed) => {
     const rows = predictStaleness({
-      model: model(name),
+      model: getModel(name),
       replicas: 3,
-      samples: DAILY_SAMPLES,
+      samples: QUICK_SAMPLES,
       seed,
     });
     expectPublished(name, rows, `seed ${seed}`);
@@ -63,7 +63,7 @@ describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
     "nightly: all rows match the published values at the default sample count, seed %i",
     (seed) => {
       const samples = getDefaultSampleCount(3);
-      const rows = predictStaleness({ model: model(name), replicas: 3, samples, seed });
+      const rows = predictStaleness({ model: getModel(name), replicas: 3, samples, seed });
       expectPublished(name, rows, `seed ${seed}, ${samples} samples`);
     },
   );
@@ -71,9 +71,9 @@ describe.each(["lnkd-ssd", "lnkd-disk", "ymmr"])("%s", (name) => {
 
 test("lnkd-disk: 92.6 % of reads see a write after 10 ms", () => {
   const wars = new WarsSamples({
-    model: model("lnkd-disk"),
+    model: getModel("lnkd-disk"),
     replicas: 3,
-    samples: DAILY_SAMPLES,
+    samples: QUICK_SAMPLES,
     random: new Random(1),
     onDrawn: () => {},
   });
@@ -83,7 +83,7 @@ test("lnkd-disk: 92.6 % of reads see a write after 10 ms", () => {
 
 test("wan: predictions reflect the 75 ms WAN delay, and agree across seeds", () => {
   const rows = SEEDS.map((seed) =>
-    predictStaleness({ model: model("wan"), replicas: 3, samples: DAILY_SAMPLES, seed }),
+    predictStaleness({ model: getModel("wan"), replicas: 3, samples: QUICK_SAMPLES, seed }),
   );
   const [nearest, , , second] = rows[0]!;
   // The reader's local replica responds first; the next response takes a round trip of 2 x 75 ms.
@@ -95,13 +95,15 @@ test("wan: predictions reflect the 75 ms WAN delay, and agree across seeds", () 
   expect(nearest!.pConsistentAtZero).toBeGreaterThan(1 / 3 - 0.005);
   expect(nearest!.pConsistentAtZero).toBeLessThan(1 / 3 + 0.005);
   expect(nearest!.t999Ms).toBeGreaterThan(75);
-  for (const [i, others] of rows.entries()) {
-    for (const [at, row] of others.entries()) {
+  for (const [i, seedRows] of rows.entries()) {
+    for (const [at, row] of seedRows.entries()) {
       const label = `seed ${SEEDS[i]}, R=${row.r} W=${row.w}`;
-      const against = rows[0]![at]!;
-      expect(Math.abs(row.pConsistentAtZero - against.pConsistentAtZero), label).toBeLessThan(0.01);
-      expect(Math.abs(row.t999Ms - against.t999Ms), label).toBeLessThanOrEqual(
-        0.01 * against.t999Ms,
+      const reference = rows[0]![at]!;
+      expect(Math.abs(row.pConsistentAtZero - reference.pConsistentAtZero), label).toBeLessThan(
+        0.01,
+      );
+      expect(Math.abs(row.t999Ms - reference.t999Ms), label).toBeLessThanOrEqual(
+        0.01 * reference.t999Ms,
       );
     }
   }
@@ -109,14 +111,14 @@ test("wan: predictions reflect the 75 ms WAN delay, and agree across seeds", () 
 
 test("the same seed gives the same rows, and a different seed different rows", () => {
   const run = (seed: number) =>
-    predictStaleness({ model: model("lnkd-disk"), replicas: 3, samples: 2000, seed });
+    predictStaleness({ model: getModel("lnkd-disk"), replicas: 3, samples: 2000, seed });
   expect(run(9)).toEqual(run(9));
   expect(run(9)).not.toEqual(run(10));
 });
 
 test("predicts a valid row for every R and W, with N = 15 and N = 1", () => {
   const rows = predictStaleness({
-    model: model("lnkd-disk"),
+    model: getModel("lnkd-disk"),
     replicas: 15,
     samples: 2000,
     seed: 1,
@@ -129,7 +131,7 @@ test("predicts a valid row for every R and W, with N = 15 and N = 1", () => {
     expect(row.pConsistentAtZero, text).toBeLessThanOrEqual(1);
     expect(row.t999Ms > 0, text).toBe(row.pConsistentAtZero < 0.999);
   }
-  const single = predictStaleness({ model: model("ymmr"), replicas: 1, samples: 1000, seed: 1 });
+  const single = predictStaleness({ model: getModel("ymmr"), replicas: 1, samples: 1000, seed: 1 });
   expect(single).toMatchObject([{ n: 1, r: 1, w: 1, pConsistentAtZero: 1, t999Ms: 0 }]);
 });
 
@@ -148,11 +150,11 @@ const SWEEPS = [
 
 describe("the paper's t is the first noisy point of its sweep that exceeds 99.9 %", () => {
   const DRAWS = 50_000;
-  const SWEPT = 600;
+  const SWEEP_COUNT = 600;
 
   test.each(SWEEPS)("%s R=%i W=%i", (name, r, w, stepMs, [fromMs, toMs], paperMs) => {
     const wars = new WarsSamples({
-      model: model(name),
+      model: getModel(name),
       replicas: 3,
       samples: 60_000,
       random: new Random(1),
@@ -161,17 +163,17 @@ describe("the paper's t is the first noisy point of its sweep that exceeds 99.9 
     const misses = wars.selectMisses(r, w);
     // Start far enough below the range that no sweep would have ended earlier.
     const firstStep = Math.floor((fromMs * 0.8) / stepMs);
-    const chances: number[] = [];
+    const probabilities: number[] = [];
     const random = new Random(7);
-    const ends = Float64Array.from({ length: SWEPT }, () => {
+    const ends = Float64Array.from({ length: SWEEP_COUNT }, () => {
       for (let step = 0; ; step++) {
         const tMs = (firstStep + step) * stepMs;
-        const chance = (chances[step] ??= misses.computeProbability(tMs));
-        if (drawCount(DRAWS * chance, random) <= DRAWS / 1000) return tMs;
+        const probability = (probabilities[step] ??= misses.computeProbability(tMs));
+        if (drawCount(DRAWS * probability, random) <= DRAWS / 1000) return tMs;
       }
     }).sort();
-    const low = ends[Math.floor(SWEPT * 0.025)]!;
-    const high = ends[Math.floor(SWEPT * 0.975)]!;
+    const low = ends[Math.floor(SWEEP_COUNT * 0.025)]!;
+    const high = ends[Math.floor(SWEEP_COUNT * 0.975)]!;
     const label = `sweeps end from ${low} to ${high}`;
     // Both ranges come from simulations in discrete steps, so their ends are accurate only to a
     // fraction of their width.
@@ -199,7 +201,7 @@ describe("the paper's t is the first noisy point of its sweep that exceeds 99.9 
 // Staleness in versions (k-staleness), compared with independently computed values of the closed
 // form.
 
-const missProbability = (n: number, r: number, w: number) =>
+const computeMissProbability = (n: number, r: number, w: number) =>
   computeKStalenessProbability(n, r, w, 1);
 
 /** N, R, W, P(miss), then P(within k versions) for k of 1, 2, 3, 5 and 10. */
@@ -215,7 +217,7 @@ const KNOWN = [
 ] as const;
 
 test.each(KNOWN)("N=%i R=%i W=%i misses a write with probability %f", (n, r, w, miss, within) => {
-  expect(missProbability(n, r, w)).toBeCloseTo(miss, 6);
+  expect(computeMissProbability(n, r, w)).toBeCloseTo(miss, 6);
   for (const [i, k] of [1, 2, 3, 5, 10].entries()) {
     expect(1 - computeKStalenessProbability(n, r, w, k), `k=${k}`).toBeCloseTo(within[i]!, 4);
   }
@@ -223,8 +225,8 @@ test.each(KNOWN)("N=%i R=%i W=%i misses a write with probability %f", (n, r, w, 
 
 test("with N=5 and R=1 or W=1, the miss probability is linear in the other quorum", () => {
   for (const [w, miss] of [0.8, 0.6, 0.4, 0.2].entries()) {
-    expect(missProbability(5, 1, w + 1)).toBeCloseTo(miss, 12);
-    expect(missProbability(5, w + 1, 1)).toBeCloseTo(miss, 12);
+    expect(computeMissProbability(5, 1, w + 1)).toBeCloseTo(miss, 12);
+    expect(computeMissProbability(5, w + 1, 1)).toBeCloseTo(miss, 12);
   }
 });
 
@@ -232,10 +234,10 @@ test("overlapping quorums never miss a write", () => {
   for (let n = 1; n <= 15; n++) {
     for (let r = 1; r <= n; r++) {
       for (let w = 1; w <= n; w++) {
-        const miss = missProbability(n, r, w);
+        const miss = computeMissProbability(n, r, w);
         if (r + w > n) expect(miss, `${n} ${r} ${w}`).toBe(0);
         else expect(miss, `${n} ${r} ${w}`).toBeGreaterThan(0);
-        expect(miss).toBeCloseTo(missProbability(n, w, r), 12);
+        expect(miss).toBeCloseTo(computeMissProbability(n, w, r), 12);
       }
     }
   }

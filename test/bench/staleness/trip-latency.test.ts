@@ -4,11 +4,11 @@
 import { expect, test } from "vitest";
 import { findThresholdCrossing } from "../../../bench/staleness/trip-latency.ts";
 
-function counted(falling: (x: number) => number) {
+function countCalls(decreasing: (x: number) => number) {
   let calls = 0;
   const call = (x: number) => {
     calls++;
-    return falling(x);
+    return decreasing(x);
   };
   return { call, calls: () => calls };
 }
@@ -18,16 +18,16 @@ test.each([
   ["a power law", (x: number) => (1 + x) ** -1.51, 1000 ** (1 / 1.51) - 1],
   ["a very small root", (x: number) => Math.exp(-1e7 * x), Math.log(1000) / 1e7],
   ["a line that reaches zero", (x: number) => Math.max(0, 1 - x / 30), 29.97],
-])("%s: the root is found in few calls", (_name, falling, root) => {
-  const { call, calls } = counted(falling);
+])("%s: the root is found in few calls", (_name, decreasing, root) => {
+  const { call, calls } = countCalls(decreasing);
   const found = findThresholdCrossing(call, 0.001, 1e-6);
   expect(found / root).toBeCloseTo(1, 5);
-  expect(falling(found)).toBeLessThanOrEqual(0.001);
+  expect(decreasing(found)).toBeLessThanOrEqual(0.001);
   expect(calls()).toBeLessThan(50);
 });
 
 test.each([0.3, 1, 7.25, 1000])("finds a step down to 0 at x = %f", (at) => {
-  const { call, calls } = counted((x) => (x < at ? 0.5 : 0));
+  const { call, calls } = countCalls((x) => (x < at ? 0.5 : 0));
   const found = findThresholdCrossing(call, 0.001, 1e-6);
   expect(found).toBeGreaterThanOrEqual(at);
   expect(found).toBeLessThan(at * (1 + 2e-6));
@@ -35,8 +35,8 @@ test.each([0.3, 1, 7.25, 1000])("finds a step down to 0 at x = %f", (at) => {
 });
 
 test("finds the first step of a staircase that is at or below the threshold", () => {
-  const stair = (x: number) => (x < 2 ? 0.5 : x < 5 ? 0.0011 : x < 9 ? 0.001 : 0.0001);
-  const found = findThresholdCrossing(stair, 0.001, 1e-9);
+  const staircase = (x: number) => (x < 2 ? 0.5 : x < 5 ? 0.0011 : x < 9 ? 0.001 : 0.0001);
+  const found = findThresholdCrossing(staircase, 0.001, 1e-9);
   expect(found).toBeGreaterThanOrEqual(5);
   expect(found).toBeCloseTo(5, 7);
 });

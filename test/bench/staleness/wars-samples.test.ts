@@ -6,35 +6,35 @@ import { type LatencyModel, PUBLISHED_MODELS } from "../../../bench/staleness/la
 import { computeWaitQuantilesMs } from "../../../bench/staleness/trip-latency.ts";
 import { WarsSamples } from "../../../bench/staleness/wars-samples.ts";
 import { Random } from "../../../workloads/random.ts";
-import { type PlainSample, plainSample } from "./plain-wars.ts";
+import { drawPlainSample, type PlainSample } from "./plain-wars.ts";
 
-const published = (name: string) => PUBLISHED_MODELS.get(name)!;
-const fromFile = (rows: string) => readLatencies(`leg,quantile,latencyMs\n${rows}`);
+const getPublishedModel = (name: string) => PUBLISHED_MODELS.get(name)!;
+const parseModel = (rows: string) => readLatencies(`leg,quantile,latencyMs\n${rows}`);
 
-const ONE_WAY = fromFile(`W,0,0.3\nW,0.6,2\nW,0.95,9\nW,1,60\nA,0,0.1\nA,0.9,1\nA,1,12
+const ONE_WAY = parseModel(`W,0,0.3\nW,0.6,2\nW,0.95,9\nW,1,60\nA,0,0.1\nA,0.9,1\nA,1,12
 R,0,0.1\nR,0.8,0.9\nR,1,7\nS,0,0.2\nS,0.5,0.4\nS,1,3`);
-const HALVED = fromFile("WA,0,1\nWA,0.5,4\nWA,0.9,30\nWA,1,90\nRS,0,0.5\nRS,0.9,2\nRS,1,20");
+const HALVED = parseModel("WA,0,1\nWA,0.5,4\nWA,0.9,30\nWA,1,90\nRS,0,0.5\nRS,0.9,2\nRS,1,20");
 /** A model in which most replicas have equal latencies. */
-const TIES = fromFile("W,0,1\nW,0.7,1\nW,1,6\nA,0,2\nA,1,2\nR,0,0\nR,1,0\nS,0,1\nS,0.5,1\nS,1,2");
+const TIES = parseModel("W,0,1\nW,0.7,1\nW,1,6\nA,0,2\nA,1,2\nR,0,0\nR,1,0\nS,0,1\nS,0.5,1\nS,1,2");
 /** Remote replicas with round-trip latencies only; no existing model combines the two. */
-const FAR: LatencyModel = { ...HALVED, remoteMs: 20 };
+const REMOTE: LatencyModel = { ...HALVED, remoteMs: 20 };
 
 const CASES: readonly (readonly [string, LatencyModel, number, readonly number[]])[] = [
-  ["lnkd-disk", published("lnkd-disk"), 3, [0, 2, 8]],
-  ["lnkd-disk", published("lnkd-disk"), 5, [0, 5]],
-  ["ymmr", published("ymmr"), 4, [0, 100]],
-  ["wan", published("wan"), 3, [0, 30, 76]],
-  ["wan", published("wan"), 5, [0, 80]],
+  ["lnkd-disk", getPublishedModel("lnkd-disk"), 3, [0, 2, 8]],
+  ["lnkd-disk", getPublishedModel("lnkd-disk"), 5, [0, 5]],
+  ["ymmr", getPublishedModel("ymmr"), 4, [0, 100]],
+  ["wan", getPublishedModel("wan"), 3, [0, 30, 76]],
+  ["wan", getPublishedModel("wan"), 5, [0, 80]],
   ["a file of one-way latencies", ONE_WAY, 3, [0, 4, 30]],
   ["a file of round trips", HALVED, 3, [0, 5]],
   ["a file of equal latencies", TIES, 4, [0, 1, 3]],
-  ["remote replicas with round trips", FAR, 4, [0, 10]],
+  ["remote replicas with round trips", REMOTE, 4, [0, 10]],
 ];
 const SEED = 5;
-const PLAIN = 30_000;
+const PLAIN_SAMPLES = 30_000;
 const SAMPLES = 60_000;
 
-function missed(samples: readonly PlainSample[], r: number, w: number, tMs: number): number {
+function countMisses(samples: readonly PlainSample[], r: number, w: number, tMs: number): number {
   let count = 0;
   for (const sample of samples) if (!sample.sees(r, w, tMs)) count++;
   return count;
@@ -42,7 +42,7 @@ function missed(samples: readonly PlainSample[], r: number, w: number, tMs: numb
 
 describe.each(CASES)("%s", (_name, model, n, timesMs) => {
   const random = new Random(SEED).split("plain");
-  const plain = Array.from({ length: PLAIN }, () => plainSample(model, n, random));
+  const plain = Array.from({ length: PLAIN_SAMPLES }, () => drawPlainSample(model, n, random));
   const wars = new WarsSamples({
     model,
     replicas: n,
@@ -57,15 +57,17 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
         const misses = wars.selectMisses(r, w);
         for (const tMs of timesMs) {
           const predicted = misses.computeProbability(tMs);
-          const counted = missed(plain, r, w, tMs) / PLAIN;
+          const counted = countMisses(plain, r, w, tMs) / PLAIN_SAMPLES;
           const label = `seed ${SEED}, R=${r} W=${w} t=${tMs}: ${predicted}, plain ${counted}`;
           if (r + w > n) {
             expect(predicted, label).toBe(0);
             continue;
           }
           const p = Math.max(predicted, counted);
-          const error = Math.sqrt(p / PLAIN + p / SAMPLES);
-          expect(Math.abs(predicted - counted), label).toBeLessThan(4.5 * error + 5 / PLAIN);
+          const error = Math.sqrt(p / PLAIN_SAMPLES + p / SAMPLES);
+          expect(Math.abs(predicted - counted), label).toBeLessThan(
+            4.5 * error + 5 / PLAIN_SAMPLES,
+          );
         }
       }
     }
@@ -79,15 +81,15 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
         const label = `seed ${SEED}, tail ${tail}, wait for ${k + 1}`;
         // With many equal latencies, possibly none exceeds the quantile, so also count those that
         // are at most a microsecond below it.
-        const over = (of: (sample: PlainSample) => number, ms: number) => [
-          plain.filter((sample) => of(sample) > ms + 1e-3).length,
-          plain.filter((sample) => of(sample) > ms - 1e-3).length,
+        const countAbove = (getWaitMs: (sample: PlainSample) => number, ms: number) => [
+          plain.filter((sample) => getWaitMs(sample) > ms + 1e-3).length,
+          plain.filter((sample) => getWaitMs(sample) > ms - 1e-3).length,
         ];
-        const expected = tail * PLAIN;
+        const expected = tail * PLAIN_SAMPLES;
         const slack = 4.5 * Math.sqrt(expected) + 1;
         for (const [above, notBelow] of [
-          over(({ ackedMs }) => ackedMs[k]!, writes[k]!),
-          over(({ answeredMs }) => answeredMs[k]!, reads[k]!),
+          countAbove(({ ackedMs }) => ackedMs[k]!, writes[k]!),
+          countAbove(({ respondedMs }) => respondedMs[k]!, reads[k]!),
         ]) {
           expect(above, label).toBeLessThan(expected + slack);
           expect(notBelow, label).toBeGreaterThan(expected - slack);

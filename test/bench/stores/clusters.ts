@@ -28,7 +28,7 @@ export const CLUSTER: MeasuredCluster = {
 
 export type OpenCluster = Awaited<ReturnType<ReturnType<typeof createClusterModule>["open"]>>;
 
-export interface Opening {
+export interface OpenClusterOptions {
   readonly dir: string;
   readonly changes?: Partial<MeasuredCluster>;
   readonly durability?: Durability;
@@ -36,13 +36,13 @@ export interface Opening {
   readonly timer?: Timer;
 }
 
-export async function openCluster(opening: Opening): Promise<OpenCluster> {
-  const { dir, changes = {}, durability = "os", errorIfMissing = false } = opening;
+export async function openCluster(options: OpenClusterOptions): Promise<OpenCluster> {
+  const { dir, changes = {}, durability = "os", errorIfMissing = false } = options;
   const memory = await loadEngine("memory");
   const module = createClusterModule(
     memory,
     { ...CLUSTER, ...changes },
-    opening.timer ?? systemTimer,
+    options.timer ?? systemTimer,
   );
   const writeGrouping = "tick";
   return module.open(completeOptions({ dir, durability, errorIfMissing, writeGrouping }));
@@ -50,11 +50,11 @@ export async function openCluster(opening: Opening): Promise<OpenCluster> {
 
 /** Opens a cluster in a temporary directory, calls `use`, and always closes the cluster. */
 export function withCluster<T>(
-  opening: Omit<Opening, "dir">,
+  options: Omit<OpenClusterOptions, "dir">,
   use: (cluster: OpenCluster) => Promise<T>,
 ): Promise<T> {
   return inTempDir(async (dir) => {
-    const cluster = await openCluster({ ...opening, dir });
+    const cluster = await openCluster({ ...options, dir });
     try {
       return await use(cluster);
     } finally {
@@ -63,13 +63,13 @@ export function withCluster<T>(
   });
 }
 
-export function ycsb(preset: string, ...more: string[]): CoreWorkload {
+export function createYcsbWorkload(preset: string, ...more: string[]): CoreWorkload {
   const sizes = ["recordcount=150", "operationcount=400", "fieldcount=3", "fieldlength=20"];
   const overrides = [...toPresetOverrides(findPreset(preset)), ...sizes, ...more];
   return new CoreWorkload(resolveProperties([], overrides), { name: preset });
 }
 
-export function phase(
+export function runYcsbPhase(
   cluster: OpenCluster,
   workload: CoreWorkload,
   name: "load" | "run",
@@ -92,6 +92,6 @@ export function phase(
   return runPhase(options);
 }
 
-export function countsOf({ perOperation }: RunOutcome): Record<string, number> {
+export function countByOperation({ perOperation }: RunOutcome): Record<string, number> {
   return Object.fromEntries(perOperation.map(({ operation, count }) => [operation, count]));
 }

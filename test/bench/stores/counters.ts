@@ -29,20 +29,20 @@ export class Counters {
    */
   async start(): Promise<void> {
     const all = { consistency: { level: "ALL" } } as const;
-    const isFounded = (): Promise<boolean> =>
+    const isReady = (): Promise<boolean> =>
       this.#client.get(KEYSPACE, this.#key(0), all).then(
         () => true,
         () => false,
       );
-    while (!(await isFounded()));
+    while (!(await isReady()));
     this.#isRunning = true;
-    this.#writers = this.#acknowledged.map((_, i) => this.#count(i));
+    this.#writers = this.#acknowledged.map((_, i) => this.#runWriter(i));
   }
 
   /** Resolves after the given number of additional writes have been acknowledged. */
-  async more(writes: number): Promise<void> {
-    const wanted = this.writes + writes;
-    while (this.writes < wanted) await this.#read(0).catch(() => {});
+  async waitForWrites(writes: number): Promise<void> {
+    const target = this.writes + writes;
+    while (this.writes < target) await this.#read(0).catch(() => {});
   }
 
   /** Stops the writers, and reads every counter a final time. */
@@ -54,7 +54,7 @@ export class Counters {
     }
   }
 
-  async #count(i: number): Promise<void> {
+  async #runWriter(i: number): Promise<void> {
     while (this.#isRunning) {
       try {
         const { value, ...seen } = await this.#read(i);
@@ -71,10 +71,11 @@ export class Counters {
   }
 
   async #read(i: number): Promise<{ readonly value: number; readonly context?: Uint8Array }> {
-    const due = this.#acknowledged[i]!;
+    const acknowledged = this.#acknowledged[i]!;
     const { values, context } = await this.#client.get(KEYSPACE, this.#key(i));
     const value = Math.max(0, ...values.map((each) => Number(new TextDecoder().decode(each))));
-    if (value < due) this.lost.push(`counter ${i} is ${value}, but ${due} was acknowledged`);
+    if (value < acknowledged)
+      this.lost.push(`counter ${i} is ${value}, but ${acknowledged} was acknowledged`);
     return { value, ...(context && { context }) };
   }
 

@@ -83,20 +83,20 @@ describe("an in-process cluster", () => {
       });
       expect(fs.existsSync(store)).toBe(false);
       await (await openCluster({ dir: store })).close();
-      const others = [
+      const mismatches = [
         { nodes: { dc1: 4 } },
         { replicas: { dc1: 2 } },
         { conflicts: "lww" } as const,
       ];
-      for (const changes of others) {
+      for (const changes of mismatches) {
         const error = await openCluster({ dir: store, changes }).catch((thrown: unknown) => thrown);
         expect((error as EngineError).code).toBe("ENGINE_WRONG_FOLDER");
         expect((error as EngineError).message).toContain("cluster:memory:nodes=3:n=3:dvv");
       }
       await (await openCluster({ dir: store, changes: { read: { level: "ONE" } } })).close();
       const memory = await loadEngine("memory");
-      const alone = memory.open(completeOptions({ dir: store }));
-      await expect(alone).rejects.toMatchObject({ code: "ENGINE_WRONG_FOLDER" });
+      const plainEngine = memory.open(completeOptions({ dir: store }));
+      await expect(plainEngine).rejects.toMatchObject({ code: "ENGINE_WRONG_FOLDER" });
     });
   });
 
@@ -105,11 +105,11 @@ describe("an in-process cluster", () => {
       await (await openCluster({ dir })).close();
       const files = fs.readdirSync(path.join(dir, "n2"), { recursive: true, encoding: "utf8" });
       const name = files.find((each) => each.includes("ycsb") && each.endsWith("ENGINE"));
-      const mark = path.join(dir, "n2", name!);
-      const before = fs.readFileSync(mark);
-      fs.writeFileSync(mark, "something else");
+      const marker = path.join(dir, "n2", name!);
+      const before = fs.readFileSync(marker);
+      fs.writeFileSync(marker, "something else");
       await expect(openCluster({ dir })).rejects.toThrow(EngineError);
-      fs.writeFileSync(mark, before);
+      fs.writeFileSync(marker, before);
       await (await openCluster({ dir })).close();
     });
   });

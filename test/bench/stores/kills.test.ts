@@ -15,7 +15,7 @@ import {
 } from "../../../bench/stores/process-cluster.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { Random } from "../../../workloads/random.ts";
-import { clientWorld } from "../../cluster/server/alone.ts";
+import { createClientRuntime } from "../../cluster/server/single-node.ts";
 import { Counters } from "./counters.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -23,7 +23,7 @@ const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const SEEDS = [7, 8, 9, 10];
 const KILLS = 250;
 /** Progress is printed after this many kills, to avoid ten minutes without output. */
-const TOLD_EVERY = 50;
+const KILLS_PER_REPORT = 50;
 
 test.skipIf(!isNightly).each(SEEDS)(
   "nightly: killing nodes loses no acknowledged write, seed %i",
@@ -44,19 +44,19 @@ test.skipIf(!isNightly).each(SEEDS)(
     try {
       await Promise.all(nodes.map(({ id }) => startNodeProcess(dir, id)));
       const addresses = nodes.map(({ address }) => address);
-      const { client, close } = await connect(clientWorld("counting"), { addresses });
+      const { client, close } = await connect(createClientRuntime("counting"), { addresses });
       const counters = new Counters(client, 16);
       await counters.start();
       for (let kill = 1; kill <= KILLS; kill++) {
-        await counters.more(random.nextBelow(200));
+        await counters.waitForWrites(random.nextBelow(200));
         const { id } = nodes[random.nextBelow(nodes.length)]!;
         process.kill(findNodePid(dir, id)!, "SIGKILL");
         while (findNodePid(dir, id) !== undefined) {
           await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
         }
-        await counters.more(random.nextBelow(200));
+        await counters.waitForWrites(random.nextBelow(200));
         await startNodeProcess(dir, id);
-        if (kill % TOLD_EVERY === 0) {
+        if (kill % KILLS_PER_REPORT === 0) {
           const { writes, lost } = counters;
           process.stdout.write(`${kill} kills, ${writes} writes, ${lost.length} lost\n`);
         }
@@ -64,8 +64,8 @@ test.skipIf(!isNightly).each(SEEDS)(
       await counters.stop();
       close();
       const { writes, failures } = counters;
-      const told = `${KILLS} kills, ${writes} writes, failed: ${JSON.stringify(failures)}`;
-      process.stdout.write(`seed ${seed}: ${told}\n`);
+      const summary = `${KILLS} kills, ${writes} writes, failed: ${JSON.stringify(failures)}`;
+      process.stdout.write(`seed ${seed}: ${summary}\n`);
       expect(counters.lost).toEqual([]);
     } finally {
       for (const { id } of nodes) {

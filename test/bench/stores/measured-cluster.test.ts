@@ -30,8 +30,8 @@ describe("a measured cluster", () => {
     [{ conflicts: "lww", fanOut: "r" }, "memory x3 n3 r2 w2 lww fan-out r"],
     [{ repair: "blocking" }, "memory x3 n3 r2 w2 repair blocking"],
     [{ conflicts: "linearizable" }, "memory x3 n3 linearizable"],
-  ])("with %j is labelled %s", (parts, label) => {
-    expect(formatClusterLabel("memory", { ...CLUSTER, ...parts })).toBe(label);
+  ])("with %j is labelled %s", (changes, label) => {
+    expect(formatClusterLabel("memory", { ...CLUSTER, ...changes })).toBe(label);
   });
 
   test("has a note that describes its entire configuration", () => {
@@ -48,10 +48,10 @@ describe("a measured cluster", () => {
     [{ read: { level: "ANY" } }, /ANY/],
     [{ nodes: { dc1: 2 }, replicas: { dc1: 2 }, write: { level: "THREE" } }, /THREE/],
     [{ conflicts: "linearizable" }, /durability/],
-  ])("with %j is rejected, and the error names the setting", (parts, message) => {
-    const checked = () => check({ ...CLUSTER, ...parts }, "os");
-    expect(checked).toThrow(ClusterError);
-    expect(checked).toThrow(message);
+  ])("with %j is rejected, and the error names the setting", (changes, message) => {
+    const validate = () => check({ ...CLUSTER, ...changes }, "os");
+    expect(validate).toThrow(ClusterError);
+    expect(validate).toThrow(message);
   });
 
   test("with valid settings is accepted", () => {
@@ -61,7 +61,7 @@ describe("a measured cluster", () => {
   });
 });
 
-const THREE = { eu: 3, us: 3, ap: 3 };
+const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
 
 test.each<[Level, number, number, number]>([
   ["ONE", 1, 8, 2],
@@ -74,9 +74,9 @@ test.each<[Level, number, number, number]>([
   ["ALL", 9, 0, 0],
 ])("%s on 3 x 3 replicas awaits %i, and tolerates losing %i nodes or %i centres", (...given) => {
   const [level, count, nodes, centres] = given;
-  expect(countAwaitedReplicas(THREE, { level }, "read")).toBe(count);
-  expect(countAwaitedReplicas(THREE, { level }, "write")).toBe(count);
-  expect(countTolerableLosses(THREE, { level })).toEqual({ nodes, centres });
+  expect(countAwaitedReplicas(THREE_CENTRES, { level }, "read")).toBe(count);
+  expect(countAwaitedReplicas(THREE_CENTRES, { level }, "write")).toBe(count);
+  expect(countTolerableLosses(THREE_CENTRES, { level })).toEqual({ nodes, centres });
 });
 
 test("uneven data centres give the worst case, and empty ones are not counted", () => {
@@ -100,37 +100,44 @@ describe("read and write quorums always overlap", () => {
     ["LOCAL_QUORUM", "QUORUM", false],
     ["LOCAL_QUORUM", "LOCAL_QUORUM", false],
     ["LOCAL_ONE", "EACH_QUORUM", false],
-  ])("for reads at %s and writes at %s: %s", (read, write, doesMeet) => {
-    expect(quorumsAlwaysOverlap(THREE, { read: { level: read }, write: { level: write } })).toBe(
-      doesMeet,
-    );
+  ])("for reads at %s and writes at %s: %s", (read, write, overlaps) => {
+    expect(
+      quorumsAlwaysOverlap(THREE_CENTRES, { read: { level: read }, write: { level: write } }),
+    ).toBe(overlaps);
   });
 
   test("exactly if no read and write quorum are disjoint, from any data centre", () => {
     for (const replicas of [{ a: 3 }, { a: 2, b: 2 }, { a: 3, b: 1 }, { a: 1, b: 1, c: 2 }]) {
       const homes = Object.keys(replicas);
-      const places = Object.entries(replicas).flatMap(([dc, n]) => Array<string>(n).fill(dc));
-      const sets = Array.from({ length: 2 ** places.length }, (_, bits) => bits);
-      const has = (set: number, dc?: string) => {
-        return places.filter((place, i) => (set >> i) % 2 === 1 && (dc ?? place) === place).length;
+      const replicaCentres = Object.entries(replicas).flatMap(([dc, n]) =>
+        Array<string>(n).fill(dc),
+      );
+      const sets = Array.from({ length: 2 ** replicaCentres.length }, (_, bits) => bits);
+      const countReplicas = (set: number, dc?: string) => {
+        return replicaCentres.filter(
+          (centre, i) => (set >> i) % 2 === 1 && (dc ?? centre) === centre,
+        ).length;
       };
-      const sufficient = (level: Level, operation: "read" | "write") => {
+      const listQuorums = (level: Level, operation: "read" | "write") => {
         return homes.flatMap((home) => {
           const { nodes, perDc } = computeQuorumNeedInCentre(replicas, home, { level }, operation);
           return sets.filter((set) => {
-            return has(set) >= nodes && perDc.every((each) => has(set, each.dc) >= each.nodes);
+            return (
+              countReplicas(set) >= nodes &&
+              perDc.every((each) => countReplicas(set, each.dc) >= each.nodes)
+            );
           });
         });
       };
       for (const read of LEVELS.filter((level) => level !== "ANY")) {
         for (const write of LEVELS) {
-          const stored = sufficient(write, "write");
-          const doMeet = sufficient(read, "read").every((asked) =>
-            stored.every((set) => asked & set),
+          const writeSets = listQuorums(write, "write");
+          const overlaps = listQuorums(read, "read").every((readSet) =>
+            writeSets.every((set) => readSet & set),
           );
           const quorum = { read: { level: read }, write: { level: write } };
           expect([replicas, read, write, quorumsAlwaysOverlap(replicas, quorum)]).toEqual([
-            ...[replicas, read, write, doMeet],
+            ...[replicas, read, write, overlaps],
           ]);
         }
       }

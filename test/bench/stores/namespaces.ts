@@ -5,39 +5,39 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 
 const NETWORK = "10.213.77";
 /** The last octet of this process's address on the bridge. */
-const OWN = 254;
+const HOST_OCTET = 254;
 
-function ip(...words: string[]): void {
-  execFileSync("ip", words, { stdio: "ignore" });
+function ip(...args: string[]): void {
+  execFileSync("ip", args, { stdio: "ignore" });
 }
 
 export class Namespaces {
-  readonly #switch: string;
+  readonly #bridge: string;
   readonly #names: readonly string[];
 
   private constructor(count: number) {
-    this.#switch = `rb${process.pid % 100_000}`;
-    this.#names = Array.from({ length: count }, (_, i) => `${this.#switch}n${i + 1}`);
+    this.#bridge = `rb${process.pid % 100_000}`;
+    this.#names = Array.from({ length: count }, (_, i) => `${this.#bridge}n${i + 1}`);
   }
 
   /** Returns undefined if this process may not create namespaces. */
   static open(count: number): Namespaces | undefined {
-    const made = new Namespaces(count);
+    const namespaces = new Namespaces(count);
     try {
-      made.#build();
-      return made;
+      namespaces.#build();
+      return namespaces;
     } catch {
-      made.close();
+      namespaces.close();
       return undefined;
     }
   }
 
-  addressOf(node: number): string {
+  getAddress(node: number): string {
     return `${NETWORK}.${node + 1}`;
   }
 
-  spawn(node: number, command: string, words: readonly string[]): ChildProcess {
-    const inside = ["netns", "exec", this.#names[node]!, command, ...words];
+  spawn(node: number, command: string, args: readonly string[]): ChildProcess {
+    const inside = ["netns", "exec", this.#names[node]!, command, ...args];
     return spawn("ip", inside, { stdio: ["ignore", "pipe", "inherit"] });
   }
 
@@ -47,7 +47,7 @@ export class Namespaces {
   }
 
   close(): void {
-    for (const name of [...this.#names, this.#switch]) {
+    for (const name of [...this.#names, this.#bridge]) {
       try {
         ip("link", "del", name);
       } catch {
@@ -64,15 +64,15 @@ export class Namespaces {
   }
 
   #build(): void {
-    ip("link", "add", this.#switch, "type", "bridge");
-    ip("addr", "add", `${NETWORK}.${OWN}/24`, "dev", this.#switch);
-    ip("link", "set", this.#switch, "up");
+    ip("link", "add", this.#bridge, "type", "bridge");
+    ip("addr", "add", `${NETWORK}.${HOST_OCTET}/24`, "dev", this.#bridge);
+    ip("link", "set", this.#bridge, "up");
     this.#names.forEach((name, node) => {
       ip("netns", "add", name);
       ip("link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name);
-      ip("link", "set", name, "master", this.#switch, "up");
+      ip("link", "set", name, "master", this.#bridge, "up");
       const inside = ["netns", "exec", name, "ip"] as const;
-      ip(...inside, "addr", "add", `${this.addressOf(node)}/24`, "dev", "eth0");
+      ip(...inside, "addr", "add", `${this.getAddress(node)}/24`, "dev", "eth0");
       ip(...inside, "link", "set", "eth0", "up");
       ip(...inside, "link", "set", "lo", "up");
     });

@@ -8,7 +8,7 @@ import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { findNodePid, stopAll } from "../../../bench/stores/process-cluster.ts";
 import { hasProgram } from "../../skips/skips.ts";
-import { freePort } from "../../support/free-port.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir = "";
@@ -18,7 +18,7 @@ beforeEach(async () => {
   // `ps` does not print non-ASCII letters or spaces unambiguously, so the path has both.
   dir = path.join(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-pids-")), "mäßig groß");
   for (const id of ["n1", "n2"]) fs.mkdirSync(path.join(dir, id), { recursive: true });
-  const nodes = [{ id: "n1", address: `127.0.0.1:${await freePort()}` }];
+  const nodes = [{ id: "n1", address: `127.0.0.1:${await findUnusedPort()}` }];
   fs.writeFileSync(path.join(dir, "cluster.json"), JSON.stringify({ nodes }));
 });
 
@@ -29,48 +29,53 @@ afterEach(() => {
 });
 
 /** Starts an idle process with the given arguments, and writes its pid to the pid file of n1. */
-async function run(...words: string[]): Promise<void> {
+async function spawnFakeNode(...args: string[]): Promise<void> {
   const script = "console.log('runs'); process.stdin.resume()";
-  child = spawn(process.execPath, ["-e", script, "--", ...words]);
+  child = spawn(process.execPath, ["-e", script, "--", ...args]);
   await new Promise((resolve) => child.stdout!.once("data", resolve));
   fs.writeFileSync(path.join(dir, "n1", "pid"), String(child.pid));
 }
 
-function isThere(): boolean {
+function isRunning(): boolean {
   return child.exitCode === null && child.signalCode === null;
 }
 
-function judge(): void {
+function defineIdentificationTests(): void {
   test("a foreign process with a node's pid is not mistaken for it, or killed", async () => {
-    await run("node", "--config", "/elsewhere/n1/node.yaml", "--json");
+    await spawnFakeNode("node", "--config", "/elsewhere/n1/node.yaml", "--json");
     expect(findNodePid(dir, "n1")).toBeUndefined();
     expect(await cli("cluster", "down", "--dir", dir)).toMatchObject({ exit: 0 });
-    expect(isThere()).toBe(true);
+    expect(isRunning()).toBe(true);
   });
 
   test("a node is recognised by its config file, even through a symlink", async () => {
-    await run("node", "--config", path.join(fs.realpathSync(dir), "n1", "node.yaml"), "--json");
+    await spawnFakeNode(
+      "node",
+      "--config",
+      path.join(fs.realpathSync(dir), "n1", "node.yaml"),
+      "--json",
+    );
     const link = path.join(path.dirname(dir), "link");
     fs.symlinkSync(dir, link);
     expect(findNodePid(link, "n1")).toBe(child.pid);
-    const ended = new Promise((resolve) => child.once("exit", resolve));
+    const exited = new Promise((resolve) => child.once("exit", resolve));
     expect(await cli("cluster", "down", "--dir", link)).toMatchObject({ exit: 0 });
-    await ended;
+    await exited;
     expect(findNodePid(dir, "n1")).toBeUndefined();
   });
 }
 
-describe("with /proc", judge);
+describe("with /proc", defineIdentificationTests);
 
 describe("stopAll names a node that it cannot stop, and stops the other nodes", () => {
-  const settings = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
+  const getConfigPath = (id: string) => path.join(fs.realpathSync(dir), id, "node.yaml");
   const noWait = async (): Promise<void> => {};
   let other: ChildProcess;
 
   beforeEach(async () => {
-    await run("node", "--config", settings("n1"), "--json");
+    await spawnFakeNode("node", "--config", getConfigPath("n1"), "--json");
     other = child;
-    await run("node", "--config", settings("n2"), "--json");
+    await spawnFakeNode("node", "--config", getConfigPath("n2"), "--json");
     fs.writeFileSync(path.join(dir, "n1", "pid"), String(other.pid));
     fs.writeFileSync(path.join(dir, "n2", "pid"), String(child.pid));
     const nodes = [{ id: "n1" }, { id: "n2" }];
@@ -90,17 +95,17 @@ describe("stopAll names a node that it cannot stop, and stops the other nodes", 
     onSignal(() => {
       throw Object.assign(new Error("kill EPERM"), { code: "EPERM" });
     });
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1 (process ${other.pid}) belongs to another user: stop it as that user`;
-    await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
+    const exited = new Promise((resolve) => child.once("exit", resolve));
+    const message = `n1 (process ${other.pid}) belongs to another user: stop it as that user`;
+    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
     expect([findNodePid(dir, "n1"), findNodePid(dir, "n2")]).toEqual([other.pid, undefined]);
   });
 
   test("if the node survives SIGKILL", async () => {
     onSignal(() => true);
-    const ended = new Promise((resolve) => child.once("exit", resolve));
-    const what = `n1 (process ${other.pid}) was killed but has not exited`;
-    await expect(stopAll(dir, () => ended.then(noWait))).rejects.toThrow(what);
+    const exited = new Promise((resolve) => child.once("exit", resolve));
+    const message = `n1 (process ${other.pid}) was killed but has not exited`;
+    await expect(stopAll(dir, () => exited.then(noWait))).rejects.toThrow(message);
     expect(findNodePid(dir, "n2")).toBeUndefined();
   });
 });
@@ -112,5 +117,5 @@ describe.skipIf(!hasProgram(process.env, ["ps"]))("without /proc (needs ps)", ()
       return !String(file).startsWith("/proc/") && existsSync(file);
     });
   });
-  judge();
+  defineIdentificationTests();
 });

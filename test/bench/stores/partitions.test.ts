@@ -12,13 +12,13 @@ import { createAuthority, signCredential } from "../../../cluster/server/certifi
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
 import { Random } from "../../../workloads/random.ts";
-import { clientWorld } from "../../cluster/server/alone.ts";
+import { createClientRuntime } from "../../cluster/server/single-node.ts";
 import { Counters } from "./counters.ts";
 import { Namespaces } from "./namespaces.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const MAIN = path.resolve("bench/cli/main.ts");
-const CUTS = 50;
+const PARTITIONS = 50;
 const NODES = 3;
 const SEED = 11;
 const PORT = 7101;
@@ -31,7 +31,7 @@ interface Cluster {
 }
 
 /** Starts one node in each namespace, each with its own certificate. */
-async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
+async function startNodes(namespaces: Namespaces, dir: string): Promise<Cluster> {
   const write = (name: string, text: string): string => {
     fs.writeFileSync(path.join(dir, name), text);
     return path.join(dir, name);
@@ -42,11 +42,11 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
     return signCredential(authority, { name, role, hosts }, wallClockMs(), 1);
   };
   const nodes = Array.from({ length: NODES }, (_, i) => {
-    return { id: `n${i + 1}`, address: `${machines.addressOf(i)}:${PORT}` };
+    return { id: `n${i + 1}`, address: `${namespaces.getAddress(i)}:${PORT}` };
   });
   const running: ChildProcess[] = [];
-  const starts = nodes.map(async ({ id, address }, i) => {
-    const own = await sign(id, "node", [machines.addressOf(i)]);
+  const startups = nodes.map(async ({ id, address }, i) => {
+    const own = await sign(id, "node", [namespaces.getAddress(i)]);
     const tls = { ca, cert: write(`${id}.pem`, own.cert), key: write(`${id}-key.pem`, own.key) };
     const settings = {
       id,
@@ -58,12 +58,12 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
       keyspaces: [{ name: "data", replicas: { dc1: NODES }, durability: "os" }],
     };
     const config = write(`${id}.json`, JSON.stringify(settings));
-    const words = [MAIN, "node", "--config", config, "--json"];
-    const node = machines.spawn(i, process.execPath, words);
+    const args = [MAIN, "node", "--config", config, "--json"];
+    const node = namespaces.spawn(i, process.execPath, args);
     running.push(node);
     await new Promise((resolve) => node.stdout!.once("data", resolve));
   });
-  await Promise.all(starts);
+  await Promise.all(startups);
   const { cert, key } = await sign("counting", "write", []);
   const [root, secret, own] = [authority.cert, key, cert].map((text) => Buffer.from(text));
   return {
@@ -76,35 +76,36 @@ async function startNodes(machines: Namespaces, dir: string): Promise<Cluster> {
 }
 
 test.skipIf(!isNightly)("nightly: fifty partitions lose no acknowledged write", async () => {
-  const machines = Namespaces.open(NODES);
-  if (machines === undefined) {
+  const namespaces = Namespaces.open(NODES);
+  if (namespaces === undefined) {
     process.stdout.write("skipped: network namespaces are not permitted on this machine\n");
     return;
   }
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-partitions-"));
   let cluster: Cluster | undefined;
   try {
-    cluster = await startNodes(machines, dir);
-    const { client, close } = await connect(clientWorld("counting"), cluster);
+    cluster = await startNodes(namespaces, dir);
+    const { client, close } = await connect(createClientRuntime("counting"), cluster);
     const counters = new Counters(client, 64);
     await counters.start();
     const random = new Random(SEED);
-    for (let cut = 0; cut < CUTS; cut++) {
+    for (let cut = 0; cut < PARTITIONS; cut++) {
       const node = random.nextBelow(NODES);
-      await counters.more(random.nextBelow(2000));
-      machines.setCut(node, true);
-      await counters.more(random.nextBelow(5000));
-      machines.setCut(node, false);
+      await counters.waitForWrites(random.nextBelow(2000));
+      namespaces.setCut(node, true);
+      await counters.waitForWrites(random.nextBelow(5000));
+      namespaces.setCut(node, false);
     }
     await counters.stop();
     close();
     const { writes, failures } = counters;
-    const told = `${CUTS} partitions, ${writes} writes, failed: ${JSON.stringify(failures)}`;
-    process.stdout.write(`seed ${SEED}: ${told}\n`);
+    const summary =
+      `${PARTITIONS} partitions, ${writes} writes, failed: ` + `${JSON.stringify(failures)}`;
+    process.stdout.write(`seed ${SEED}: ${summary}\n`);
     expect(counters.lost).toEqual([]);
   } finally {
     cluster?.stop();
-    machines.close();
+    namespaces.close();
     fs.rmSync(dir, { recursive: true, force: true });
   }
 });

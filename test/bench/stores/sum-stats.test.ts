@@ -9,6 +9,6 @@ test("engine statistics are summed, and those that no engine reports are omitted
   expect(sum).toEqual({ diskBytes: 3, bytesWritten: { log: 15, table: 7 }, stalls: 3 });
   expect(sumStats([])).toEqual({});
   const recovery = { backgroundFailure: "no space left" };
-  const some = [{ recovery: { ms: 1 } }, { recovery: { ms: 2, ...recovery } }];
-  expect(sumStats(some)).toEqual({ recovery });
+  const withRecovery = [{ recovery: { ms: 1 } }, { recovery: { ms: 2, ...recovery } }];
+  expect(sumStats(withRecovery)).toEqual({ recovery });
 });

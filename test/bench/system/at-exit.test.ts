@@ -31,7 +31,7 @@ test("exit callbacks run in reverse order, and cancelled callbacks do not run", 
     atExit(() => console.log("process"));
     forget();
     process.exit(0);`;
-  const words = ["--input-type=module", "--eval", script];
-  const { stdout } = spawnSync(process.execPath, words, { encoding: "utf8" });
+  const args = ["--input-type=module", "--eval", script];
+  const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });
   expect(stdout).toBe("process\nfolder\n");
 });

@@ -10,9 +10,9 @@ test.each([
   ["with only an untracked file is not dirty", "mine.yaml", false],
 ])("a checkout %s", (_, written, gitDirty) => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-git-"));
-  const git = (...words: string[]) => {
+  const git = (...args: string[]) => {
     const author = ["-c", "user.name=test", "-c", "user.email=test@localhost"];
-    execFileSync("git", [...author, ...words], { cwd: dir, stdio: "pipe" });
+    execFileSync("git", [...author, ...args], { cwd: dir, stdio: "pipe" });
   };
   try {
     git("init", "--quiet");

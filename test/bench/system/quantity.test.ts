@@ -14,7 +14,7 @@ import {
   parseValues,
 } from "../../../bench/spec/numbers.ts";
 import { makeRow } from "../../reports/fixture.ts";
-import { planned } from "../plan/plans.ts";
+import { planYamlLines } from "../plan/plans.ts";
 
 /** Rates as written, each with its value or the expected error message. */
 const RATES: readonly (readonly [string, number | string])[] = [
@@ -31,14 +31,14 @@ const RATES: readonly (readonly [string, number | string])[] = [
   ["1.500.000", '"1.500.000" has a thousands separator; write 1500000'],
 ];
 
-const COMMAS: typeof RATES = [
+const RATES_WITH_COMMAS: typeof RATES = [
   ["100,000", '"100,000" could mean 100 or 100000; write one of these'],
   ["1,500,000", '"1,500,000" has a thousands separator; write 1500000'],
   ["0,5", '"0,5" has a decimal comma; write 0.5'],
 ];
 
 /** Returns the result of `read`, or the message of the error that it throws. */
-function result<T>(read: () => T): T | string {
+function getValueOrError<T>(read: () => T): T | string {
   try {
     return read();
   } catch (error) {
@@ -46,36 +46,41 @@ function result<T>(read: () => T): T | string {
   }
 }
 
-const expected = (value: number | string) =>
+const toMatcher = (value: number | string) =>
   typeof value === "number" ? value : expect.stringContaining(value);
 
 describe("a rate is parsed, or rejected as ambiguous", () => {
-  test.each([...RATES, ...COMMAS])("in a flag: --rate %s", (text, value) => {
-    expect(result(() => parseRate("--rate", text, { min: 0 }))).toEqual(expected(value));
+  test.each([...RATES, ...RATES_WITH_COMMAS])("in a flag: --rate %s", (text, value) => {
+    expect(getValueOrError(() => parseRate("--rate", text, { min: 0 }))).toEqual(toMatcher(value));
   });
 
   test.each(RATES)("in a gate limit: %s", (text, value) => {
-    const limit = result(() => parseMetrics([`opsPerSec > ${text}`], "--metrics")[0]!.limit?.value);
+    const limit = getValueOrError(
+      () => parseMetrics([`opsPerSec > ${text}`], "--metrics")[0]!.limit?.value,
+    );
     // Gate limits do not support exponents.
-    if (!text.includes("e")) expect(limit).toEqual(expected(value));
+    if (!text.includes("e")) expect(limit).toEqual(toMatcher(value));
   });
 
-  test.each([...RATES, ...COMMAS])("in a requirement: operations > %s", (text, value) => {
-    const wishes = parseRequirements(`operations > ${text}, memory < 1 GB`);
-    if (typeof value === "string") {
-      expect(wishes).toEqual({ error: expect.stringContaining(value) });
-      return;
-    }
-    const [wish] = wishes as Exclude<typeof wishes, { error: string }>;
-    const verdictOn = (opsPerSec: number) => {
-      const row = makeRow({ opsPerSec: 1, intervals: 2, over: { opsPerSec } });
-      return wish!.evaluate([row, row]).verdict;
-    };
-    expect([verdictOn(value), verdictOn(value - 0.001)]).toEqual(["kept", "broken"]);
-  });
+  test.each([...RATES, ...RATES_WITH_COMMAS])(
+    "in a requirement: operations > %s",
+    (text, value) => {
+      const requirements = parseRequirements(`operations > ${text}, memory < 1 GB`);
+      if (typeof value === "string") {
+        expect(requirements).toEqual({ error: expect.stringContaining(value) });
+        return;
+      }
+      const [requirement] = requirements as Exclude<typeof requirements, { error: string }>;
+      const evaluateAt = (opsPerSec: number) => {
+        const row = makeRow({ opsPerSec: 1, intervals: 2, over: { opsPerSec } });
+        return requirement!.evaluate([row, row]).verdict;
+      };
+      expect([evaluateAt(value), evaluateAt(value - 0.001)]).toEqual(["kept", "broken"]);
+    },
+  );
 
-  test.each([...RATES, ...COMMAS])("in an experiment: rate: %s", async (text, value) => {
-    const runs = planned("workload: workloada", "load:", `  rate: ${text}`);
+  test.each([...RATES, ...RATES_WITH_COMMAS])("in an experiment: rate: %s", async (text, value) => {
+    const runs = planYamlLines("workload: workloada", "load:", `  rate: ${text}`);
     if (typeof value === "string") await expect(runs).rejects.toThrow(`3:9: ${value}`);
     else expect((await runs).runs[0]!.offer).toMatchObject({ ratePerSec: value });
   });
@@ -92,7 +97,9 @@ test.each<[string, number | string]>([
   ["10'000", '"10\'000" has a thousands separator; write 10000'],
   ["1.5", '"1.5" is not an integer'],
 ])("the count %s is parsed, or rejected with the reason", (text, value) => {
-  expect(result(() => parseCount("--records", text, { min: 0 }))).toEqual(expected(value));
+  expect(getValueOrError(() => parseCount("--records", text, { min: 0 }))).toEqual(
+    toMatcher(value),
+  );
 });
 
 test("ambiguous sizes and engine settings are rejected too", () => {
@@ -126,8 +133,8 @@ test("settings of built-in engines are lists; a custom engine's text keeps its c
     names: ["a", "b"],
     blockBytes: ["4,096"],
   });
-  const own = parseSettingLists(["mine.names=a,b", "mine.sizes=1,2"], ["mine"]);
-  expect(own.get("mine")).toEqual({ names: ["a,b"], sizes: [1, 2] });
+  const custom = parseSettingLists(["mine.names=a,b", "mine.sizes=1,2"], ["mine"]);
+  expect(custom.get("mine")).toEqual({ names: ["a,b"], sizes: [1, 2] });
 });
 
 test.each([
@@ -149,7 +156,7 @@ test.each([
 test("fractions and latencies with three decimals are not ambiguous", () => {
   expect(parseNumber("--skew", "1.000", { min: 0 })).toBe(1);
   expect(parseMetricRequest("p99 < 5.000 ms")!.limit).toEqual({ side: "below", value: 5e6 });
-  const [wish] = parseRequirements("p99 < 5.000 ms") as Exclude<
+  const [requirement] = parseRequirements("p99 < 5.000 ms") as Exclude<
     ReturnType<typeof parseRequirements>,
     { error: string }
   >;
@@ -157,7 +164,7 @@ test("fractions and latencies with three decimals are not ambiguous", () => {
     const row = makeRow({ intervals: 2 });
     return { ...row, latencyNs: { ...row.latencyNs!, p99 } };
   });
-  const verdicts = rows.map((row) => wish!.evaluate([row, row]).verdict);
+  const verdicts = rows.map((row) => requirement!.evaluate([row, row]).verdict);
   expect(verdicts).toEqual(["kept", "broken"]);
 });
 

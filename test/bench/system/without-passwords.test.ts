@@ -45,12 +45,14 @@ test.each([
   ["psql postgres://me:hunter2@db/x", "psql postgres://db/x"],
   ["etcdctl --user=root:hunter2 get compass x", "etcdctl --user=*** get compass x"],
 ])("the command %s is stored as %s", (given, stored) => {
-  const words = given.split(" ");
-  expect(redactCommand(words).join(" ")).toBe(stored);
-  const json = toRedactedJson({ faults: [{ run: words, undo: words, of: ["token", "x"] }] });
-  const kept = stored.split(" ");
-  expect(JSON.parse(json)).toEqual({ faults: [{ run: kept, undo: kept, of: ["token", "x"] }] });
-  const printed = redactCommandOutput("hunter2 is wrong for redis://a:b@c", words);
-  const isTold = given === stored;
-  expect(printed).toBe(`${isTold ? "hunter2" : "***"} is wrong for redis://c`);
+  const args = given.split(" ");
+  expect(redactCommand(args).join(" ")).toBe(stored);
+  const json = toRedactedJson({ faults: [{ run: args, undo: args, of: ["token", "x"] }] });
+  const storedArgs = stored.split(" ");
+  expect(JSON.parse(json)).toEqual({
+    faults: [{ run: storedArgs, undo: storedArgs, of: ["token", "x"] }],
+  });
+  const printed = redactCommandOutput("hunter2 is wrong for redis://a:b@c", args);
+  const isUnredacted = given === stored;
+  expect(printed).toBe(`${isUnredacted ? "hunter2" : "***"} is wrong for redis://c`);
 });

@@ -19,7 +19,7 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir: string;
-let said: string;
+let logFile: string;
 
 /**
  * Appends its argument to the log. With `fail` it then exits with an error, and with `hang` it
@@ -44,15 +44,20 @@ beforeAll(() => {
   fs.writeFileSync(path.join(dir, "log.mjs"), SCRIPT);
 });
 beforeEach(() => {
-  said = path.join(dir, "commands.log");
-  fs.writeFileSync(said, "");
+  logFile = path.join(dir, "commands.log");
+  fs.writeFileSync(logFile, "");
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-const say = (...words: string[]) => [process.execPath, path.join(dir, "log.mjs"), said, ...words];
-const lines = () => fs.readFileSync(said, "utf8").trim().split("\n");
-const until = (...expected: string[]) => {
-  return vi.waitFor(() => expect(lines()).toEqual(expected), { timeout: 600_000 });
+const createLogCommand = (...args: string[]) => [
+  process.execPath,
+  path.join(dir, "log.mjs"),
+  logFile,
+  ...args,
+];
+const readLog = () => fs.readFileSync(logFile, "utf8").trim().split("\n");
+const waitForLog = (...expected: string[]) => {
+  return vi.waitFor(() => expect(readLog()).toEqual(expected), { timeout: 600_000 });
 };
 
 /** A timer whose callbacks fire only when the test triggers them. */
@@ -71,29 +76,29 @@ class ManualTimer implements Timer {
   }
 
   /** Waits until a callback with the given delay is scheduled, and then fires it. */
-  async pass(seconds: number): Promise<void> {
+  async fire(seconds: number): Promise<void> {
     const find = () => this.#waiting.findIndex((each) => each.seconds === seconds);
     while (find() < 0) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
     this.#waiting.splice(find(), 1)[0]!.callback();
   }
 }
 
-function hurting(faults: readonly Partial<RunFault>[], judged?: CheckedStore) {
+function injectCommandFaults(faults: readonly Partial<RunFault>[], checked?: CheckedStore) {
   const timer = new ManualTimer();
   const interrupt = new AbortController();
   const warnings: string[] = [];
-  const others: RunFault[] = [];
-  const plain: RunTarget = {
+  const forwardedFaults: RunFault[] = [];
+  const inner: RunTarget = {
     module: { name: "fake", version: () => "1" },
     clock: systemClock,
     timer,
-    checked: judged,
+    checked,
     ...keepStoreOpen({} as never),
     close: async () => {},
-    injectFaults: (all) => void others.push(...all),
+    injectFaults: (all) => void forwardedFaults.push(...all),
   };
   const all = faults.map((each): RunFault => ({ kind: "command", atMs: 5000, of: [], ...each }));
-  const target = withCommandFaults(plain, all, {
+  const target = withCommandFaults(inner, all, {
     timer,
     dir,
     mayRun: true,
@@ -101,31 +106,41 @@ function hurting(faults: readonly Partial<RunFault>[], judged?: CheckedStore) {
     warn: (line) => void warnings.push(line),
   });
   target.injectFaults(all);
-  return { timer, interrupt, warnings, others, target, recovered: () => target.recover!() };
+  return {
+    timer,
+    interrupt,
+    warnings,
+    others: forwardedFaults,
+    target,
+    recovered: () => target.recover!(),
+  };
 }
 
 test("a command runs at its scheduled time, and its undo command runs later", async () => {
   const kill = { kind: "kill", of: ["n1"] } as const;
-  const run = hurting([{ run: say("injected"), forMs: 3000, undo: say("healed") }, kill]);
+  const run = injectCommandFaults([
+    { run: createLogCommand("injected"), forMs: 3000, undo: createLogCommand("healed") },
+    kill,
+  ]);
   expect(run.others).toMatchObject([kill]);
-  await run.timer.pass(5);
-  await run.timer.pass(3);
-  await until("injected", "healed");
+  await run.timer.fire(5);
+  await run.timer.fire(3);
+  await waitForLog("injected", "healed");
   await run.recovered();
-  expect(lines()).toEqual(["injected", "healed"]);
+  expect(readLog()).toEqual(["injected", "healed"]);
 });
 
 test("recovery undoes active faults in reverse order, and starts no new ones", async () => {
-  const run = hurting([
-    { run: say("a"), undo: say("a healed") },
-    { atMs: 6000, run: say("b"), forMs: 9000, undo: say("b healed") },
-    { atMs: 7000, run: say("c"), undo: say("c healed") },
+  const run = injectCommandFaults([
+    { run: createLogCommand("a"), undo: createLogCommand("a healed") },
+    { atMs: 6000, run: createLogCommand("b"), forMs: 9000, undo: createLogCommand("b healed") },
+    { atMs: 7000, run: createLogCommand("c"), undo: createLogCommand("c healed") },
   ]);
-  await run.timer.pass(5);
-  await until("a");
-  await run.timer.pass(6);
+  await run.timer.fire(5);
+  await waitForLog("a");
+  await run.timer.fire(6);
   await run.recovered();
-  expect(lines()).toEqual(["a", "b", "b healed", "a healed"]);
+  expect(readLog()).toEqual(["a", "b", "b healed", "a healed"]);
 });
 
 test.each([
@@ -133,66 +148,82 @@ test.each([
   [["x", "fail", "redis://me:hunter2@host"], "failed with exit code 3: no such server, got redis"],
 ])(
   "%j fails the run with its exit code and first error line, and is undone",
-  async (words, message) => {
-    const run = hurting([{ run: say(...words), undo: say("healed") }]);
-    await run.timer.pass(5);
-    await until("x");
+  async (args, message) => {
+    const run = injectCommandFaults([
+      { run: createLogCommand(...args), undo: createLogCommand("healed") },
+    ]);
+    await run.timer.fire(5);
+    await waitForLog("x");
     const error: Error = await run.recovered().catch((thrown) => thrown);
     expect(error).toMatchObject({ code: "STORE_COMMAND" });
     expect(error.message).toContain(message);
     expect(error.message).not.toMatch(/hunter2|second line/);
-    expect(lines()).toEqual(["x", "healed"]);
+    expect(readLog()).toEqual(["x", "healed"]);
   },
 );
 
 test("a missing program fails the run", async () => {
-  const run = hurting([{ run: [path.join(dir, "nothing"), "x"] }]);
-  await run.timer.pass(5);
+  const run = injectCommandFaults([{ run: [path.join(dir, "nothing"), "x"] }]);
+  await run.timer.fire(5);
   await expect(run.recovered()).rejects.toThrow("cannot be started (ENOENT): program not found");
 });
 
 test("a command that times out is terminated, and fails the run", async () => {
-  const run = hurting([{ run: say("x", "hang"), undo: say("healed") }]);
-  await run.timer.pass(5);
-  await until("x");
-  await run.timer.pass(60);
+  const run = injectCommandFaults([
+    { run: createLogCommand("x", "hang"), undo: createLogCommand("healed") },
+  ]);
+  await run.timer.fire(5);
+  await waitForLog("x");
+  await run.timer.fire(60);
   await expect(run.recovered()).rejects.toThrow("timed out after 60 s");
-  expect(lines()).toEqual(["x", "x stopped", "healed"]);
+  expect(readLog()).toEqual(["x", "x stopped", "healed"]);
 });
 
 test("Ctrl-C terminates a command, and undoes it immediately", async () => {
-  const run = hurting([{ run: say("x", "hang"), undo: say("healed") }]);
-  await run.timer.pass(5);
-  await until("x");
+  const run = injectCommandFaults([
+    { run: createLogCommand("x", "hang"), undo: createLogCommand("healed") },
+  ]);
+  await run.timer.fire(5);
+  await waitForLog("x");
   run.interrupt.abort();
-  await until("x", "x stopped", "healed");
+  await waitForLog("x", "x stopped", "healed");
   await run.recovered();
   expect(run.warnings).toEqual([]);
 });
 
 test("a failed undo causes a warning, even if the run was interrupted", async () => {
-  const run = hurting([{ run: say("x"), undo: say("y", "fail") }]);
-  await run.timer.pass(5);
-  await until("x");
+  const run = injectCommandFaults([
+    { run: createLogCommand("x"), undo: createLogCommand("y", "fail") },
+  ]);
+  await run.timer.fire(5);
+  await waitForLog("x");
   run.interrupt.abort();
   await expect(run.recovered()).rejects.toThrow("exit code 3");
   expect(run.warnings.join()).toMatch(/^cannot undo a fault: .*exit code 3.*; undo it manually$/);
 });
 
 test("a run that fails also undoes its commands", async () => {
-  const run = hurting([{ run: say("x"), undo: say("healed") }]);
-  await run.timer.pass(5);
-  await until("x");
+  const run = injectCommandFaults([
+    { run: createLogCommand("x"), undo: createLogCommand("healed") },
+  ]);
+  await run.timer.fire(5);
+  await waitForLog("x");
   await run.target.close();
-  expect(lines()).toEqual(["x", "healed"]);
+  expect(readLog()).toEqual(["x", "healed"]);
 });
 
 test("process.exit() undoes the faults, and leaves no command running", async () => {
   const source = pathToFileURL(path.resolve("bench/targets/command-faults.ts"));
   const timer = pathToFileURL(path.resolve("bench/measure/timer.ts"));
   const faults = [
-    { kind: "command", atMs: 0, of: [], run: say("x"), undo: say("healed") },
-    { kind: "command", atMs: 0, of: [], run: say("y", "hang") },
+    {
+      kind: "command",
+      atMs: 0,
+      of: [],
+      run: createLogCommand("x"),
+      undo: createLogCommand("healed"),
+    },
+    { kind: "command", atMs: 0, of: [], run: createLogCommand("y", "hang") },
   ];
   const script = `import fs from "node:fs";
 import { withCommandFaults } from ${JSON.stringify(source)};
@@ -202,58 +233,58 @@ const parts = { timer, signal, dir: ${JSON.stringify(dir)}, mayRun: true, warn()
 const faults = ${JSON.stringify(faults)};
 withCommandFaults({ injectFaults() {} }, faults, parts).injectFaults(faults);
 setInterval(() => {
-  if (fs.readFileSync(${JSON.stringify(said)}, "utf8").split("\\n").length === 3) process.exit(7);
+  if (fs.readFileSync(${JSON.stringify(logFile)}, "utf8").split("\\n").length === 3) process.exit(7);
 }, 5);
 `;
   const file = path.join(dir, "exits.mjs");
   fs.writeFileSync(file, script);
   expect(spawnSync(process.execPath, [file], { stdio: "inherit" }).status).toBe(7);
   // The hanging command was killed, so it had no chance to log that it stopped.
-  await vi.waitFor(() => expect(lines()[2]).toBe("healed"), { timeout: 600_000 });
-  expect(lines().slice(0, 2).sort()).toEqual(["x", "y"]);
+  await vi.waitFor(() => expect(readLog()[2]).toBe("healed"), { timeout: 600_000 });
+  expect(readLog().slice(0, 2).sort()).toEqual(["x", "y"]);
 });
 
 test("recovery waits for the store to respond, for at most 60 s", async () => {
-  const silent = Object.assign(new Error("connection refused"), { code: "STORE_LOST" });
-  let refusals = 2;
+  const lostError = Object.assign(new Error("connection refused"), { code: "STORE_LOST" });
+  let failuresLeft = 2;
   const client = {
     get: async () => {
-      if (refusals-- > 0) throw silent;
+      if (failuresLeft-- > 0) throw lostError;
     },
-    codeOf: ({ code }: typeof silent) => code,
+    codeOf: ({ code }: typeof lostError) => code,
   };
   const oracle = { listWrittenKeys: () => [{ key: new Uint8Array([1]) }].values() };
-  const judged = { client, oracle } as unknown as CheckedStore;
-  const patient = hurting([{ run: say("x") }], judged);
-  const waited = patient.recovered();
-  await patient.timer.pass(0.1);
-  await patient.timer.pass(0.1);
+  const checked = { client, oracle } as unknown as CheckedStore;
+  const recovering = injectCommandFaults([{ run: createLogCommand("x") }], checked);
+  const waited = recovering.recovered();
+  await recovering.timer.fire(0.1);
+  await recovering.timer.fire(0.1);
   await waited;
-  expect(refusals).toBe(-1);
-  refusals = Number.POSITIVE_INFINITY;
-  const late = hurting([{ run: say("x") }], judged);
-  const failed = expect(late.recovered()).rejects.toThrow(
+  expect(failuresLeft).toBe(-1);
+  failuresLeft = Number.POSITIVE_INFINITY;
+  const unresponsive = injectCommandFaults([{ run: createLogCommand("x") }], checked);
+  const failed = expect(unresponsive.recovered()).rejects.toThrow(
     "the store is still not responding 60 s after the last fault (connection refused)",
   );
-  await late.timer.pass(60);
-  await late.timer.pass(0.1);
+  await unresponsive.timer.fire(60);
+  await unresponsive.timer.fire(0.1);
   await failed;
 });
 
 test("commands require --allow-commands, and --dry-run shows every argument", async () => {
   const file = path.join(dir, "commands.yaml");
-  const [node, script] = say();
-  const words = `[${node}, ${script}, ${said}, "it's", 010, no, "", --password, hunter2]`;
+  const [node, script] = createLogCommand();
+  const args = `[${node}, ${script}, ${logFile}, "it's", 010, no, "", --password, hunter2]`;
   fs.writeFileSync(
     file,
     `store: redis://127.0.0.1:1
 workload: workloada
-faults: [{kind: command, run: ${words}, at: 1s, for: 2s, undo: [true]}]
+faults: [{kind: command, run: ${args}, at: 1s, for: 2s, undo: [true]}]
 `,
   );
   const refused = await cli("run", file, "--out", path.join(dir, "out"));
   expect(refused).toMatchObject({ exit: 64, out: "" });
-  const shown = `${node} ${script} ${said} 'it'\\''s' 010 no '' --password`;
+  const shown = `${node} ${script} ${logFile} 'it'\\''s' 010 no '' --password`;
   expect(refused.err).toContain(`would run \`${shown} '***'\`, \`true\`; use --allow-commands`);
   expect(fs.existsSync(path.join(dir, "out"))).toBe(false);
   const dry = await cli("run", file, "--dry-run");
@@ -263,5 +294,5 @@ faults: [{kind: command, run: ${words}, at: 1s, for: 2s, undo: [true]}]
   // A JSON plan is likely to be saved, so its passwords are redacted.
   const plan = await cli("run", file, "--dry-run", "--json");
   expect(plan).toMatchObject({ exit: 0, out: expect.not.stringContaining("hunter2") });
-  expect(lines()).toEqual([""]);
+  expect(readLog()).toEqual([""]);
 });

@@ -6,9 +6,9 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parseResult, type Row } from "../../../reports/model/result.ts";
-import { hasProgram, postgresFolder } from "../../skips/skips.ts";
-import { freePort } from "../../support/free-port.ts";
-import { endServers, startServer } from "../../support/server-process.ts";
+import { findPostgresFolder, hasProgram } from "../../skips/skips.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
+import { startServer, stopServers } from "../../support/server-process.ts";
 import { cli } from "../cli/run-cli.ts";
 
 let dir: string;
@@ -18,7 +18,7 @@ beforeAll(() => {
   fs.chmodSync(dir, 0o711);
 });
 afterAll(async () => {
-  await endServers();
+  await stopServers();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
@@ -26,13 +26,13 @@ async function runFile(name: string, text: string, ...flags: string[]) {
   const file = path.join(dir, `${name}.yaml`);
   const out = path.join(dir, name);
   fs.writeFileSync(file, text);
-  const ran = await cli("run", file, "--out", out, ...flags);
-  expect(ran, ran.err).toMatchObject({ exit: 0 });
+  const outcome = await cli("run", file, "--out", out, ...flags);
+  expect(outcome, outcome.err).toMatchObject({ exit: 0 });
   const { rows } = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
-  return { ...ran, out, rows, text: ran.out };
+  return { ...outcome, out, rows, text: outcome.out };
 }
 
-function filesWith(text: string, folder: string): string[] {
+function findFilesContaining(text: string, folder: string): string[] {
   const files = fs.readdirSync(folder, { recursive: true, encoding: "utf8" });
   return files.filter((name) => {
     const file = path.join(folder, name);
@@ -61,11 +61,11 @@ faults:
 `,
         "--histories",
       );
-      const of = (writes: string): Row => rows.find((row) => row.cluster?.writes === writes)!;
-      expect(of("async").staleness!.gone).toBeGreaterThan(0);
-      expect(of("async").staleness).toMatchObject({ linearizable: { verdict: false } });
-      expect(of("async").staleness!.goneExample).toHaveLength(2);
-      expect(of("WAIT 1").staleness).toMatchObject({ gone: 0 });
+      const findRow = (writes: string): Row => rows.find((row) => row.cluster?.writes === writes)!;
+      expect(findRow("async").staleness!.gone).toBeGreaterThan(0);
+      expect(findRow("async").staleness).toMatchObject({ linearizable: { verdict: false } });
+      expect(findRow("async").staleness!.goneExample).toHaveLength(2);
+      expect(findRow("WAIT 1").staleness).toMatchObject({ gone: 0 });
       expect(text).toMatch(
         /writes WAIT 1 workloada run 1\. Promised: .* Observed: none of .* are linearizable/,
       );
@@ -90,10 +90,10 @@ faults:
     });
 
     test("--store runs a file's engine workload against the given store instead", async () => {
-      const port = await freePort();
-      const own = fs.mkdtempSync(path.join(dir, "server-"));
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", own];
-      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const port = await findUnusedPort();
+      const serverDir = fs.mkdtempSync(path.join(dir, "server-"));
+      const baseArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", serverDir];
+      await startServer("redis-server", ["--port", `${port}`, ...baseArgs], port);
       const workload = "{name: workloada, records: 20, operations: 200, value: 20}";
       const text = `engine: lsm\ntarget: process\nworkload: ${workload}\n`;
       const { rows } = await runFile("instead", text, "--store", `redis://127.0.0.1:${port}`);
@@ -128,7 +128,7 @@ load: {clients: 8}
       );
       expect(rows[0]).toMatchObject({ errors: 0, staleness: { staleReads: 0, gone: 0 } });
       const history = path.join(out, "histories", "run-0.jsonl");
-      const judged = await cli(
+      const checked = await cli(
         "check-history",
         history,
         "--model",
@@ -136,7 +136,7 @@ load: {clients: 8}
         "--format",
         "jsonl",
       );
-      expect(judged).toMatchObject({ exit: 0 });
+      expect(checked).toMatchObject({ exit: 0 });
     });
 
     test("with compare-and-set, conflicting updates are retried and none is lost", async () => {
@@ -153,11 +153,11 @@ load: {clients: 4}
 `,
       );
       const lost = rows.map(({ factors, staleness, notes }) => {
-        const isSafe = factors!["ringbench.compareandset"] === "true";
-        const isOutrun = notes.some((note) =>
+        const usesCompareAndSet = factors!["ringbench.compareandset"] === "true";
+        const wasRetried = notes.some((note) =>
           /\d+ updates were retried after a compare-and-set conflict/.test(note),
         );
-        return [isSafe, staleness!.lostUpdates > 0, isOutrun];
+        return [usesCompareAndSet, staleness!.lostUpdates > 0, wasRetried];
       });
       expect(lost.sort()).toEqual([
         [false, true, false],
@@ -205,25 +205,34 @@ workload:
     });
 
     test("no output contains the store's password, and the run leaves no records", async () => {
-      const port = await freePort();
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir, "--requirepass", "hunter2"];
-      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const port = await findUnusedPort();
+      const baseArgs = [
+        "--bind",
+        "127.0.0.1",
+        "--save",
+        "",
+        "--dir",
+        dir,
+        "--requirepass",
+        "hunter2",
+      ];
+      await startServer("redis-server", ["--port", `${port}`, ...baseArgs], port);
       const { out, text } = await runFile(
         "secret",
         `store: redis://:hunter2@127.0.0.1:${port}
 workload: {name: workloada, records: 20, operations: 200, value: 20}
 `,
       );
-      expect(filesWith("hunter2", out)).toEqual([]);
+      expect(findFilesContaining("hunter2", out)).toEqual([]);
       expect(text).not.toContain("hunter2");
       const again = await cli("stores", "clear", "--store", `redis://:hunter2@127.0.0.1:${port}`);
       expect(again.out).toContain("ringbench:ycsb does not exist");
     });
 
     test("writes that a command fault erases from an external store count as lost", async () => {
-      const port = await freePort();
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
-      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
+      const port = await findUnusedPort();
+      const baseArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
+      await startServer("redis-server", ["--port", `${port}`, ...baseArgs], port);
       const script = path.join(dir, "flush.mjs");
       const flush = `import net from "node:net";
 const socket = net.connect(${port}, "127.0.0.1");
@@ -247,17 +256,17 @@ faults:
         "--allow-commands",
       );
       expect(rows[0]!.staleness!.gone).toBeGreaterThan(0);
-      const told = `${process.execPath} ${script} --password '***'`;
-      expect(rows[0]!.faults![0]).toEqual({ kind: "command", atMs: 500, of: [told] });
+      const redacted = `${process.execPath} ${script} --password '***'`;
+      expect(rows[0]!.faults![0]).toEqual({ kind: "command", atMs: 500, of: [redacted] });
       expect(rows[0]!.notes.join()).toContain(
         "the run ended before this fault was injected: command never at 1",
       );
-      expect(filesWith("hunter2", out)).toEqual([]);
+      expect(findFilesContaining("hunter2", out)).toEqual([]);
     });
   },
 );
 
-describe.skipIf(postgresFolder() === undefined)(
+describe.skipIf(findPostgresFolder() === undefined)(
   "an experiment on PostgreSQL (needs PostgreSQL)",
   () => {
     test("a partitioned replica serves stale reads, and the primary serves none", async () => {
@@ -269,11 +278,11 @@ load: {clients: 8}
 faults: [{kind: partition, of: postgres-2, at: 200ms, for: 1s}]
 `,
       );
-      const of = (reads: string): Row => rows.find((row) => row.cluster?.reads === reads)!;
-      const exact = { staleReads: 0, promise: "fresh until failover" };
-      expect(of("primary")).toMatchObject({ errors: 0, staleness: exact });
-      expect(of("replica")).toMatchObject({ errors: 0, staleness: { promise: "eventual" } });
-      expect(of("replica").staleness!.staleReads).toBeGreaterThan(0);
+      const findRow = (reads: string): Row => rows.find((row) => row.cluster?.reads === reads)!;
+      const fresh = { staleReads: 0, promise: "fresh until failover" };
+      expect(findRow("primary")).toMatchObject({ errors: 0, staleness: fresh });
+      expect(findRow("replica")).toMatchObject({ errors: 0, staleness: { promise: "eventual" } });
+      expect(findRow("replica").staleness!.staleReads).toBeGreaterThan(0);
     });
 
     test("a promoted replica has enough connections for 64 readers and writers", async () => {
@@ -296,16 +305,16 @@ faults:
 test("an unusable store address fails the run before anything is loaded or saved", async () => {
   const file = path.join(dir, "wrong.yaml");
   const out = path.join(dir, "wrong");
-  const nobody = `127.0.0.1:${await freePort()}`;
+  const closedAddress = `127.0.0.1:${await findUnusedPort()}`;
   for (const [address, code] of [
-    [`redis//:hunter2@${nobody}`, "STORE_ADDRESS"],
-    [`redis://:hunter2@${nobody}`, "STORE_UNREACHABLE"],
+    [`redis//:hunter2@${closedAddress}`, "STORE_ADDRESS"],
+    [`redis://:hunter2@${closedAddress}`, "STORE_UNREACHABLE"],
   ]) {
     fs.writeFileSync(file, `store: [{start: redis}, "${address}"]\nworkload: workloada\n`);
-    const ran = await cli("run", file, "--out", out);
-    expect(ran.err).toContain(`${code}: ${nobody}`);
-    expect(ran.exit).not.toBe(0);
-    expect(ran.err + ran.out).not.toContain("hunter2");
+    const outcome = await cli("run", file, "--out", out);
+    expect(outcome.err).toContain(`${code}: ${closedAddress}`);
+    expect(outcome.exit).not.toBe(0);
+    expect(outcome.err + outcome.out).not.toContain("hunter2");
     expect(fs.existsSync(out)).toBe(false);
   }
 });
@@ -334,6 +343,6 @@ test.each([
 ])("%s is rejected before anything runs", async (settings, reason) => {
   const file = path.join(dir, "wrong.yaml");
   fs.writeFileSync(file, `${settings}\nworkload: workloada\n`);
-  const ran = await cli("run", file, "--out", path.join(dir, "wrong"));
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
+  const outcome = await cli("run", file, "--out", path.join(dir, "wrong"));
+  expect(outcome).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
 });

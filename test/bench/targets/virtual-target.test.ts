@@ -7,9 +7,9 @@ import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
 import type { MeasuredCluster } from "../../../bench/stores/measured-cluster.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 import type { Row } from "../../../reports/model/result.ts";
-import { clusterOf, runOf } from "../run/runs.ts";
+import { createClusterSpec, createTestRun } from "../run/runs.ts";
 
-const NOBODY = {
+const OBSERVER = {
   signal: new AbortController().signal,
   progress: { begin() {}, update() {}, end() {}, reportSkipped() {} },
 };
@@ -18,15 +18,16 @@ async function execute(run: PlannedRun): Promise<Row> {
   return executeOnTarget(
     await createVirtualTarget(run, getLatencyModel(run.cluster!.latency)),
     run,
-    NOBODY,
+    OBSERVER,
   );
 }
 
-const staleOf = ({ staleness }: Row): number => staleness!.staleReads / staleness!.reads;
+const computeStaleFraction = ({ staleness }: Row): number =>
+  staleness!.staleReads / staleness!.reads;
 
 describe("a cluster in virtual time", () => {
   test("has no stale reads if R + W > N, and the predicted rate if R = W = 1", async () => {
-    const strict = await execute(runOf(clusterOf(2, 2, { latency: "lnkd-disk" })));
+    const strict = await execute(createTestRun(createClusterSpec(2, 2, { latency: "lnkd-disk" })));
     expect(strict).toMatchObject({ errors: 0, availability: 1, target: "sim" });
     expect(strict.staleness).toMatchObject({
       staleReads: 0,
@@ -35,15 +36,17 @@ describe("a cluster in virtual time", () => {
       readsGoneBack: 0,
       predicted: { staleFraction: 0 },
     });
-    const weak = await execute(runOf(clusterOf(1, 1, { latency: "lnkd-disk" })));
-    expect(staleOf(weak)).toBeGreaterThan(0.3);
+    const weak = await execute(createTestRun(createClusterSpec(1, 1, { latency: "lnkd-disk" })));
+    expect(computeStaleFraction(weak)).toBeGreaterThan(0.3);
     // The tolerance is three standard deviations for 1,500 reads, some of which read the same
     // write.
-    expect(Math.abs(staleOf(weak) - weak.staleness!.predicted!.staleFraction)).toBeLessThan(0.05);
+    expect(
+      Math.abs(computeStaleFraction(weak) - weak.staleness!.predicted!.staleFraction),
+    ).toBeLessThan(0.05);
   });
 
   test("is checked for staleness only after the warm-up", async () => {
-    const run = runOf(clusterOf(1, 1));
+    const run = createTestRun(createClusterSpec(1, 1));
     const workload = { ...run.workload, operations: 400, warmupOperations: 1500 };
     const { operations, staleness } = await execute({ ...run, workload });
     expect(operations).toBe(400);
@@ -52,8 +55,8 @@ describe("a cluster in virtual time", () => {
   });
 
   test("gives equal results for equal seeds, and different results otherwise", async () => {
-    const whole = runOf(clusterOf(1, 2, { latency: "lnkd-ssd" }));
-    const run = { ...whole, workload: { ...whole.workload, operations: 400 } };
+    const base = createTestRun(createClusterSpec(1, 2, { latency: "lnkd-ssd" }));
+    const run = { ...base, workload: { ...base.workload, operations: 400 } };
     const [first, again] = [await execute(run), await execute(run)];
     expect(again.latencyNs).toEqual(first.latencyNs);
     expect(again.staleness).toEqual(first.staleness);
@@ -63,32 +66,32 @@ describe("a cluster in virtual time", () => {
   test.each(["lww", "dvv"] as const)(
     "keeps session guarantees on a hot key with R + W > N and read repair: %s",
     async (conflicts) => {
-      const figures = async (count: number, repair: "blocking" | "off") => {
+      const measureStaleness = async (count: number, repair: "blocking" | "off") => {
         const changes = { conflicts, repair, latency: "lnkd-disk" } as const;
-        const run = runOf(clusterOf(count, count, changes), { clients: 32 });
+        const run = createTestRun(createClusterSpec(count, count, changes), { clients: 32 });
         const workload = { ...run.workload, name: "workloada", records: 2, operations: 1500 };
         return (await execute({ ...run, workload })).staleness!;
       };
-      expect(await figures(2, "blocking")).toMatchObject({
+      expect(await measureStaleness(2, "blocking")).toMatchObject({
         staleReads: 0,
         ownWritesMissed: 0,
         readsGoneBack: 0,
         gone: 0,
       });
-      const weak = await figures(1, "off");
+      const weak = await measureStaleness(1, "off");
       expect(weak.ownWritesMissed).toBeGreaterThan(0);
       expect(weak.readsGoneBack).toBeGreaterThan(0);
     },
   );
 
   test("passes the engine settings to each node", async () => {
-    const run = runOf(clusterOf(1, 1), { engineSettings: { hue: 1 } });
+    const run = createTestRun(createClusterSpec(1, 1), { engineSettings: { hue: 1 } });
     await expect(execute(run)).rejects.toThrow("engine memory has no setting hue");
   });
 
   test("stays available when a node is killed, and records the fault", async () => {
     const faults = [{ kind: "kill", atMs: 20, forMs: 2000, of: ["n2"] }] as const;
-    const run = runOf(clusterOf(2, 2), { faults });
+    const run = createTestRun(createClusterSpec(2, 2), { faults });
     const row = await execute(run);
     expect(row.faults).toEqual([{ kind: "kill", atMs: 20, forMs: 2000, of: ["n2"] }]);
     expect(row.staleness).toMatchObject({ staleReads: 0, lostUpdates: 0 });
@@ -98,18 +101,18 @@ describe("a cluster in virtual time", () => {
   });
 
   test("loses concurrent updates of a key, unless siblings are kept", async () => {
-    const lostOf = async (conflicts: "lww" | "dvv"): Promise<number> => {
-      const run = runOf(clusterOf(2, 2, { conflicts }));
+    const countLostUpdates = async (conflicts: "lww" | "dvv"): Promise<number> => {
+      const run = createTestRun(createClusterSpec(2, 2, { conflicts }));
       const workload = { ...run.workload, name: "workloadf", records: 20, operations: 1000 };
       return (await execute({ ...run, workload })).staleness!.lostUpdates;
     };
-    expect(await lostOf("lww")).toBeGreaterThan(20);
-    expect(await lostOf("dvv")).toBe(0);
+    expect(await countLostUpdates("lww")).toBeGreaterThan(20);
+    expect(await countLostUpdates("dvv")).toBe(0);
   });
 });
 
 describe("with several data centres", () => {
-  const FAR: Partial<MeasuredCluster> = {
+  const TWO_CENTRES: Partial<MeasuredCluster> = {
     nodes: { eu: 3, us: 3 },
     replicas: { eu: 3, us: 3 },
     wanMs: 20,
@@ -120,7 +123,7 @@ describe("with several data centres", () => {
   test.each([1, 2, 3])(
     "level ONE never waits for a remote replica, even at the start, seed %i",
     async (seed) => {
-      const row = await execute(runOf(clusterOf(1, 1, FAR), { seed }));
+      const row = await execute(createTestRun(createClusterSpec(1, 1, TWO_CENTRES), { seed }));
       expect(row.operations).toBe(2000);
       expect(row.latencyNs!.max).toBeLessThan(20e6);
     },
@@ -128,7 +131,9 @@ describe("with several data centres", () => {
 
   test("clients in each data centre miss recent writes from the other", async () => {
     const local = { level: "LOCAL_QUORUM" } as const;
-    const row = await execute(runOf(clusterOf(1, 1, { ...FAR, read: local, write: local })));
+    const row = await execute(
+      createTestRun(createClusterSpec(1, 1, { ...TWO_CENTRES, read: local, write: local })),
+    );
     expect(row.cluster).toMatchObject({
       centres: { eu: 3, us: 3 },
       replicas: { eu: 3, us: 3 },
@@ -145,7 +150,9 @@ describe("with several data centres", () => {
   });
 
   test("a data centre without replicas gets no clients", async () => {
-    const row = await execute(runOf(clusterOf(1, 1, { ...FAR, replicas: { eu: 3, us: 0 } })));
+    const row = await execute(
+      createTestRun(createClusterSpec(1, 1, { ...TWO_CENTRES, replicas: { eu: 3, us: 0 } })),
+    );
     expect(row.cluster).toMatchObject({ clients: { eu: 16 } });
     expect(row.staleness).not.toHaveProperty("centres");
   });

@@ -7,7 +7,7 @@ import type { RecordedOperation } from "../../../cluster/checking/operation.ts";
 const INITIAL: Partial<Record<ModelName, unknown>> = { "kv-append": "", mutex: false, set: [] };
 
 /** Returns true if the operations are linearizable. They must be few, and all on the same key. */
-export function bruteForce(
+export function isLinearizableByBruteForce(
   operations: readonly RecordedOperation[],
   model: ModelName,
   initial: unknown = INITIAL[model] ?? null,
@@ -19,45 +19,45 @@ export function bruteForce(
   const optional = kept.filter(({ outcome }) => outcome === "unknown");
   for (let subset = 0; subset < 1 << optional.length; subset++) {
     const chosen = optional.filter((_, i) => (subset >> i) & 1);
-    for (const order of permutations([...required, ...chosen])) {
-      if (agreesWithTime(order) && isLegal(order, initial)) return true;
+    for (const order of generatePermutations([...required, ...chosen])) {
+      if (respectsRealTime(order) && isLegal(order, initial)) return true;
     }
   }
   return false;
 }
 
-function* permutations<T>(items: readonly T[]): Generator<T[]> {
+function* generatePermutations<T>(items: readonly T[]): Generator<T[]> {
   if (items.length === 0) yield [];
   for (const [i, item] of items.entries()) {
-    for (const rest of permutations(items.filter((_, j) => j !== i))) yield [item, ...rest];
+    for (const rest of generatePermutations(items.filter((_, j) => j !== i))) yield [item, ...rest];
   }
 }
 
-function agreesWithTime(order: readonly RecordedOperation[]): boolean {
+function respectsRealTime(order: readonly RecordedOperation[]): boolean {
   return order.every((later, i) => order.slice(0, i).every((earlier) => earlier.call < later.end));
 }
 
 /** Converts a set to a canonical string for comparison. Other values are returned unchanged. */
-function sorted(value: unknown): unknown {
+function canonicalise(value: unknown): unknown {
   return Array.isArray(value) ? `[${value.toSorted()}]` : value;
 }
 
 function isLegal(order: readonly RecordedOperation[], initial: unknown): boolean {
   let value = initial;
-  for (const { f, value: given, result, outcome } of order) {
-    const [expected, next] = f === "cas" ? (given as [unknown, unknown]) : [];
-    if (f === "read" && sorted(result) !== sorted(value)) return false;
-    if (f === "add") value = [...(value as unknown[]), given];
+  for (const { f, value: argument, result, outcome } of order) {
+    const [expected, next] = f === "cas" ? (argument as [unknown, unknown]) : [];
+    if (f === "read" && canonicalise(result) !== canonicalise(value)) return false;
+    if (f === "add") value = [...(value as unknown[]), argument];
     if (f === "acquire" && value !== false) return false;
     if (f === "release" && value !== true) return false;
-    const wasOther = outcome === "mismatch" || outcome === "absent";
+    const didNotMatch = outcome === "mismatch" || outcome === "absent";
     // An absent key is consistent with an expected value of null or of the initial value.
-    const wantsNothing = outcome === "absent" && (expected === null || expected === initial);
-    if (f === "cas" && wasOther && expected === value && !wantsNothing) return false;
-    if (f === "cas" && !wasOther && expected !== value) return false;
-    if (f === "write") value = given;
-    else if (f === "append") value = `${value}${given}`;
-    else if (f === "cas" && !wasOther) value = next;
+    const expectsAbsent = outcome === "absent" && (expected === null || expected === initial);
+    if (f === "cas" && didNotMatch && expected === value && !expectsAbsent) return false;
+    if (f === "cas" && !didNotMatch && expected !== value) return false;
+    if (f === "write") value = argument;
+    else if (f === "append") value = `${value}${argument}`;
+    else if (f === "cas" && !didNotMatch) value = next;
     else if (f === "acquire" || f === "release") value = f === "acquire";
   }
   return true;

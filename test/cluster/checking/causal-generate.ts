@@ -16,7 +16,7 @@ export interface Version {
 
 type State = readonly Version[];
 
-export interface Answered {
+export interface CompletedOperation {
   readonly event: HistoryEvent;
   /** The indexes of the operation's invocation (`call`) and completion (`end`) in the history. */
   readonly call: number;
@@ -27,13 +27,13 @@ export interface Answered {
 
 export interface CausalHistory {
   readonly events: HistoryEvent[];
-  readonly answered: readonly Answered[];
+  readonly completed: readonly CompletedOperation[];
   /** For each key, all states that it has had, in order. */
   readonly states: ReadonlyMap<string, readonly State[]>;
   readonly final: Map<string, ReplicaState[]>;
 }
 
-interface Running {
+interface PendingOperation {
   readonly session: number;
   readonly process: number;
   readonly f: "get" | "put" | "delete";
@@ -53,35 +53,35 @@ export interface CausalOptions {
 
 export const REPLICAS = ["n1", "n2", "n3"];
 
-export function generateCausal(random: RandomStream, options: CausalOptions): CausalHistory {
+export function generateCausalHistory(random: RandomStream, options: CausalOptions): CausalHistory {
   const store = new CausalStore(random, options);
   store.run();
   const final = new Map<string, ReplicaState[]>();
-  for (const [key, all] of store.states) {
-    const siblings = all.at(-1)!.map(({ value }) => value);
+  for (const [key, keyStates] of store.states) {
+    const siblings = keyStates.at(-1)!.map(({ value }) => value);
     final.set(
       key,
       REPLICAS.map((replica) => ({ replica, siblings: [...siblings] })),
     );
   }
-  const { events, answered, states } = store;
-  return { events, answered, states, final };
+  const { events, completed, states } = store;
+  return { events, completed, states, final };
 }
 
 class CausalStore {
   readonly events: HistoryEvent[] = [];
-  readonly answered: Answered[] = [];
+  readonly completed: CompletedOperation[] = [];
   readonly states = new Map<string, State[]>();
   readonly #random: RandomStream;
   readonly #options: CausalOptions;
   /** The latest context and the values that it covers, by session and key. */
   readonly #contexts = new Map<string, { name: string; past: ReadonlySet<string> }>();
   /** The operation in progress, by session. */
-  readonly #running: (Running | undefined)[];
+  readonly #running: (PendingOperation | undefined)[];
   readonly #processes: number[];
   /** Operations that ended with an unknown outcome (`info`), and may still take effect. */
-  readonly #ghosts: Running[] = [];
-  #begun = 0;
+  readonly #indeterminate: PendingOperation[] = [];
+  #startedCount = 0;
 
   constructor(random: RandomStream, options: CausalOptions) {
     this.#random = random;
@@ -93,32 +93,36 @@ class CausalStore {
 
   run(): void {
     const { operations, sessions } = this.#options;
-    while (this.#begun < operations || this.#running.some((one) => one !== undefined)) {
-      const ghost = this.#ghosts[this.#random.nextBelow(this.#ghosts.length + 1)];
-      if (ghost !== undefined && ghost.result === undefined && this.#oneIn(8)) {
-        this.#takeEffect(ghost);
+    while (
+      this.#startedCount < operations ||
+      this.#running.some((operation) => operation !== undefined)
+    ) {
+      const indeterminate =
+        this.#indeterminate[this.#random.nextBelow(this.#indeterminate.length + 1)];
+      if (indeterminate !== undefined && indeterminate.result === undefined && this.#drawOneIn(8)) {
+        this.#takeEffect(indeterminate);
       }
       this.#advance(this.#random.nextBelow(sessions));
     }
   }
 
-  #oneIn(count: number): boolean {
+  #drawOneIn(count: number): boolean {
     return this.#random.nextBelow(count) === 0;
   }
 
   #advance(session: number): void {
-    const one = this.#running[session];
-    if (one === undefined) {
-      if (this.#begun < this.#options.operations) this.#begin(session);
-    } else if (this.#oneIn(30)) {
-      this.#emit(one, "info");
-      this.#ghosts.push(one);
+    const operation = this.#running[session];
+    if (operation === undefined) {
+      if (this.#startedCount < this.#options.operations) this.#begin(session);
+    } else if (this.#drawOneIn(30)) {
+      this.#emit(operation, "info");
+      this.#indeterminate.push(operation);
       this.#processes[session]! += this.#options.sessions;
       this.#running[session] = undefined;
-    } else if (one.result === undefined) {
-      this.#takeEffect(one);
+    } else if (operation.result === undefined) {
+      this.#takeEffect(operation);
     } else {
-      this.#answer(one);
+      this.#complete(operation);
       this.#running[session] = undefined;
     }
   }
@@ -127,56 +131,57 @@ class CausalStore {
     const key = `k${this.#random.nextBelow(this.#options.keys)}`;
     const kind = this.#random.nextBelow(this.#options.deletes ? 9 : 8);
     const f = kind < 4 ? "get" : kind < 8 ? "put" : "delete";
-    const context = this.#oneIn(4) ? undefined : this.#contexts.get(`${session} ${key}`);
+    const context = this.#drawOneIn(4) ? undefined : this.#contexts.get(`${session} ${key}`);
     const carried = f === "get" ? undefined : context;
-    const value = `w${this.#begun++}`;
+    const value = `w${this.#startedCount++}`;
     const version = { value, past: new Set([value, ...(carried?.past ?? [])]) };
     const process = this.#processes[session]!;
     const call = this.events.length;
-    const one = { session, process, f, key, call, version, result: undefined } as const;
-    this.#running[session] = { ...one, ctxIn: carried?.name };
+    const operation = { session, process, f, key, call, version, result: undefined } as const;
+    this.#running[session] = { ...operation, ctxIn: carried?.name };
     this.#emit(this.#running[session], "invoke");
   }
 
-  #takeEffect(one: Running): void {
-    const all = this.states.get(one.key)!;
-    const now = all.at(-1)!;
-    one.result = now;
-    if (one.f === "get") return;
-    const left = now.filter(({ value }) => !one.version.past.has(value));
-    all.push(one.f === "put" ? [...left, one.version] : left);
+  #takeEffect(operation: PendingOperation): void {
+    const keyStates = this.states.get(operation.key)!;
+    const current = keyStates.at(-1)!;
+    operation.result = current;
+    if (operation.f === "get") return;
+    const surviving = current.filter(({ value }) => !operation.version.past.has(value));
+    keyStates.push(operation.f === "put" ? [...surviving, operation.version] : surviving);
   }
 
-  #answer(one: Running): void {
+  #complete(operation: PendingOperation): void {
     const end = this.events.length;
-    const event = this.#emit(one, "ok");
-    const version = one.f === "put" ? { version: one.version } : {};
-    this.answered.push({ event, call: one.call, end, ...version });
+    const event = this.#emit(operation, "ok");
+    const version = operation.f === "put" ? { version: operation.version } : {};
+    this.completed.push({ event, call: operation.call, end, ...version });
     // The context returned by a write without a context does not cover the session's earlier reads,
     // so the session keeps its previous context.
-    if (one.f !== "get" && one.ctxIn === undefined) return;
-    const name = `${one.session} ${one.key}`;
-    const known = one.f === "get" ? [] : [...(this.#contexts.get(name)?.past ?? [])];
-    const pasts = one.f === "get" ? one.result!.map(({ past }) => past) : [one.version.past];
+    if (operation.f !== "get" && operation.ctxIn === undefined) return;
+    const name = `${operation.session} ${operation.key}`;
+    const known = operation.f === "get" ? [] : [...(this.#contexts.get(name)?.past ?? [])];
+    const pasts =
+      operation.f === "get" ? operation.result!.map(({ past }) => past) : [operation.version.past];
     const past = new Set([...known, ...pasts.flatMap((values) => [...values])]);
     this.#contexts.set(name, { name: `c${end}`, past });
   }
 
-  #emit(one: Running, type: HistoryEvent["type"]): HistoryEvent {
-    const { process, f, key, version, ctxIn } = one;
+  #emit(operation: PendingOperation, type: HistoryEvent["type"]): HistoryEvent {
+    const { process, f, key, version, ctxIn } = operation;
     const position = this.events.length;
     const isRead = f === "get" && type === "ok";
     const event: HistoryEvent = {
       index: position,
       time: position,
       process,
-      session: `s${one.session}`,
+      session: `s${operation.session}`,
       type,
       f,
       key,
       ...(f === "put" ? { value: version.value } : {}),
       ...(ctxIn === undefined || type !== "invoke" ? {} : { ctxIn }),
-      ...(isRead ? { siblings: one.result!.map(({ value }) => value) } : {}),
+      ...(isRead ? { siblings: operation.result!.map(({ value }) => value) } : {}),
       ...(type === "ok" ? { ctxOut: `c${position}` } : {}),
     };
     this.events.push(event);
@@ -185,7 +190,7 @@ class CausalStore {
 }
 
 /** Returns the events with a different result for the get that completes at index `end`. */
-export function withAnswer(
+export function replaceReadResult(
   { events }: CausalHistory,
   end: number,
   siblings: readonly string[],

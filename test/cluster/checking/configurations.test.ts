@@ -27,7 +27,7 @@ test("an OperationSet tracks its bounds, and its hash depends only on its member
 });
 
 /** Creates a set with the given members, and overrides its hash. */
-function setOf(members: readonly number[], hash: number): OperationSet {
+function createSetWithHash(members: readonly number[], hash: number): OperationSet {
   const set = new OperationSet(100);
   for (const member of members) set.add(member);
   set.hash = hash;
@@ -41,15 +41,16 @@ test.each([
   const random = new Random(7);
   const memo = new ConfigurationMemo();
   const seen = new Set<string>();
-  const draw = () => [...new Set(Array.from({ length: 3 }, () => 45 * random.nextBelow(3)))].sort();
+  const drawMembers = () =>
+    [...new Set(Array.from({ length: 3 }, () => 45 * random.nextBelow(3)))].sort();
   for (let round = 0; round < (collide ? 3000 : 30_000); round++) {
-    const required = draw();
-    const optional = draw();
+    const required = drawMembers();
+    const optional = drawMembers();
     const state = random.nextBelow(collide ? 5 : 2000);
     const name = `${required} ${optional} ${state}`;
     // The memo mixes the state into the hash. Cancel that out to force collisions.
-    const first = setOf(required, 0);
-    const second = setOf(optional, 0);
+    const first = createSetWithHash(required, 0);
+    const second = createSetWithHash(optional, 0);
     if (collide) first.hash = Math.imul(state, 0x9e3779b1);
     expect(memo.add(first, second, state), `round ${round}: ${name}`).toBe(!seen.has(name));
     seen.add(name);

@@ -3,7 +3,7 @@
 import { test } from "vitest";
 import { EdnMap, type EdnValue, readEdn } from "../../../cluster/checking/edn.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { REFUSALS, takeHistory } from "./judge-text.ts";
+import { PARSE_ERROR_CODES, parseAndValidateHistory } from "./history-text.ts";
 
 const HISTORY = `[{:process 0, :type :invoke, :f :write, :value [:x 3], :time 12N} ; the first
 {:process 0 :type :ok :f :write :value [:x 3] :time 2.5e3}
@@ -12,24 +12,24 @@ const HISTORY = `[{:process 0, :type :invoke, :f :write, :value [:x 3], :time 12
 #jepsen.Op{:process 1 :type :ok :f :read :value [:x 3] :rest (1/2 true ##NaN #<object>)}]`;
 
 /** Returns true if the line number of every map is within the text. */
-function areWithin(values: readonly EdnValue[], lines: number): boolean {
+function hasValidLineNumbers(values: readonly EdnValue[], lines: number): boolean {
   return values.every((value) => {
     if (value instanceof EdnMap) {
       const isWithin = value.line >= 1 && value.line <= lines;
-      return isWithin && areWithin([...value.entries.values()], lines);
+      return isWithin && hasValidLineNumbers([...value.entries.values()], lines);
     }
-    return !Array.isArray(value) || areWithin(value, lines);
+    return !Array.isArray(value) || hasValidLineNumbers(value, lines);
   });
 }
 
 test("arbitrary text is either parsed as edn or rejected", () => {
   fuzz({
     samples: [Buffer.from(HISTORY)],
-    refusals: ["HISTORY_SYNTAX"],
-    takes(input) {
+    rejectionCodes: ["HISTORY_SYNTAX"],
+    accepts(input) {
       const text = Buffer.from(input).toString();
       const lines = text.split("\n").length;
-      if (!areWithin(readEdn(text), lines))
+      if (!hasValidLineNumbers(readEdn(text), lines))
         throw new Error("the line number of a map is outside the text");
       return true;
     },
@@ -41,8 +41,8 @@ test.each([true, false])(
   (isIndependent) => {
     fuzz({
       samples: [Buffer.from(HISTORY)],
-      refusals: REFUSALS,
-      takes: (input) => takeHistory(input, "edn", isIndependent),
+      rejectionCodes: PARSE_ERROR_CODES,
+      accepts: (input) => parseAndValidateHistory(input, "edn", isIndependent),
     });
   },
 );

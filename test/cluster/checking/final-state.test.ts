@@ -3,13 +3,13 @@
 import { describe, expect, test } from "vitest";
 import { checkLostWrites, type ReplicaState } from "../../../cluster/checking/lost-writes.ts";
 import { type CausalOrder, checkSiblings } from "../../../cluster/checking/siblings.ts";
-import { historyOf } from "./build.ts";
+import { parseCompactHistory } from "./compact-history.ts";
 
 /**
  * Parses the final state of key x. `1,2|1` means that one replica holds the values 1 and 2, and
  * another holds 1. An empty part is a replica without a value.
  */
-function finalOf(text: string): Map<string, ReplicaState[]> {
+function parseFinalState(text: string): Map<string, ReplicaState[]> {
   const replicas = text.split("|").map((values, i) => ({
     replica: `n${i + 1}`,
     siblings: values.split(",").filter((value) => value !== ""),
@@ -17,17 +17,17 @@ function finalOf(text: string): Map<string, ReplicaState[]> {
   return new Map([["x", replicas]]);
 }
 
-const BLIND = "a?put:x=1 a! b?put:x=2 b!";
-const CHAIN = "a?put:x=1 a!>c b?put:x=2<c b!";
+const BLIND_WRITES = "a?put:x=1 a! b?put:x=2 b!";
+const OVERWRITE = "a?put:x=1 a!>c b?put:x=2<c b!";
 const DELETED = "a?put:x=1 a!>c b?delete:x<c b!";
 
 describe("the lost-write checker, with siblings", () => {
   test.each([
-    ["accepts two concurrent writes that both survive", BLIND, "1,2|1,2", 0, 0],
-    ["reports a write that is missing from all replicas", BLIND, "2|2", 1, 1],
-    ["reports a write that is missing from one replica", BLIND, "1,2|2", 1, 0],
-    ["accepts a missing write that was overwritten", CHAIN, "2|2", 0, 0],
-    ["reports replicas that hold only the overwritten value", CHAIN, "1|1", 1, 1],
+    ["accepts two concurrent writes that both survive", BLIND_WRITES, "1,2|1,2", 0, 0],
+    ["reports a write that is missing from all replicas", BLIND_WRITES, "2|2", 1, 1],
+    ["reports a write that is missing from one replica", BLIND_WRITES, "1,2|2", 1, 0],
+    ["accepts a missing write that was overwritten", OVERWRITE, "2|2", 0, 0],
+    ["reports replicas that hold only the overwritten value", OVERWRITE, "1|1", 1, 1],
     ["accepts a missing write of unknown outcome", "a?put:x=1 a~", "|", 0, 0],
     [
       "reports a write whose successor of unknown outcome is missing too",
@@ -46,15 +46,15 @@ describe("the lost-write checker, with siblings", () => {
     ],
     ["reports a deleted value that reappears", DELETED, "|1", 1, 0],
   ])("%s", (_, text, final, violations, lostUpdates) => {
-    const options = { conflicts: "siblings", final: finalOf(final) } as const;
-    const verdict = checkLostWrites(historyOf(text), options);
+    const options = { conflicts: "siblings", final: parseFinalState(final) } as const;
+    const verdict = checkLostWrites(parseCompactHistory(text), options);
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
     expect(verdict.lostUpdates).toBe(lostUpdates);
   });
 
   test("reports every write to a key that no replica holds", () => {
     const options = { conflicts: "siblings", final: new Map() } as const;
-    const { violations } = checkLostWrites(historyOf(BLIND), options);
+    const { violations } = checkLostWrites(parseCompactHistory(BLIND_WRITES), options);
     expect(violations).toHaveLength(2);
     expect(violations[0]!.message).toBe(
       'the acknowledged put "1" (line 1) is lost: no replica holds the key',
@@ -63,8 +63,8 @@ describe("the lost-write checker, with siblings", () => {
 
   test("does not report a loss that is listed as excused, but still reports others", () => {
     const excused = [{ key: "x", value: "1" }];
-    const options = { conflicts: "siblings", final: finalOf("|"), excused } as const;
-    const verdict = checkLostWrites(historyOf(BLIND), options);
+    const options = { conflicts: "siblings", final: parseFinalState("|"), excused } as const;
+    const verdict = checkLostWrites(parseCompactHistory(BLIND_WRITES), options);
     expect(verdict).toMatchObject({ operations: 2, excusedLosses: 1, lostUpdates: 1 });
     expect(verdict.violations).toHaveLength(1);
     expect(verdict.violations[0]!.message).toBe(
@@ -76,10 +76,16 @@ describe("the lost-write checker, with siblings", () => {
 
 describe("the lost-write checker, with last-write-wins", () => {
   test.each([
-    ["counts the loser of two blind writes as a lost update, not a violation", BLIND, "2|2", 0, 1],
-    ["does not count an overwritten value as a lost update", CHAIN, "2|2", 0, 0],
-    ["reports an overwritten value that reappears", CHAIN, "1|1", 1, 1],
-    ["reports a replica that holds no value", BLIND, "|2", 2, 1],
+    [
+      "counts the loser of two blind writes as a lost update, not a violation",
+      BLIND_WRITES,
+      "2|2",
+      0,
+      1,
+    ],
+    ["does not count an overwritten value as a lost update", OVERWRITE, "2|2", 0, 0],
+    ["reports an overwritten value that reappears", OVERWRITE, "1|1", 1, 1],
+    ["reports a replica that holds no value", BLIND_WRITES, "|2", 2, 1],
     ["accepts empty replicas after a delete", DELETED, "|", 0, 0],
     [
       "counts a write removed by a blind delete as a lost update",
@@ -90,8 +96,8 @@ describe("the lost-write checker, with last-write-wins", () => {
     ],
     ["reports a deleted value that reappears", DELETED, "1|", 1, 0],
   ])("%s", (_, text, final, violations, lostUpdates) => {
-    const options = { conflicts: "last-write-wins", final: finalOf(final) } as const;
-    const verdict = checkLostWrites(historyOf(text), options);
+    const options = { conflicts: "last-write-wins", final: parseFinalState(final) } as const;
+    const verdict = checkLostWrites(parseCompactHistory(text), options);
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
     expect(verdict.lostUpdates).toBe(lostUpdates);
   });
@@ -99,29 +105,32 @@ describe("the lost-write checker, with last-write-wins", () => {
   test("reports an older write that won, if the caller supplies the order of writes", () => {
     const compare = (_: string, a: string, b: string) => Number(a) - Number(b);
     const options = { conflicts: "last-write-wins", compare } as const;
-    const ofFinal = (final: string) =>
-      checkLostWrites(historyOf(BLIND), { ...options, final: finalOf(final) }).violations.length;
-    expect([ofFinal("2|2"), ofFinal("1|2")]).toEqual([0, 1]);
+    const countViolations = (final: string) =>
+      checkLostWrites(parseCompactHistory(BLIND_WRITES), {
+        ...options,
+        final: parseFinalState(final),
+      }).violations.length;
+    expect([countViolations("2|2"), countViolations("1|2")]).toEqual([0, 1]);
   });
 });
 
 describe("the sibling checker", () => {
   test.each([
-    ["accepts concurrent writes as siblings", `${BLIND} a?get:x a!=1,2`, 0],
-    ["reports a value returned with the value that it overwrote", `${CHAIN} a?get:x a!=1,2`, 1],
-    ["reports a duplicate value", `${BLIND} a?get:x a!=1,1`, 1],
-    ["reports a value that was never written", `${BLIND} a?get:x a!=3`, 1],
+    ["accepts concurrent writes as siblings", `${BLIND_WRITES} a?get:x a!=1,2`, 0],
+    ["reports a value returned with the value that it overwrote", `${OVERWRITE} a?get:x a!=1,2`, 1],
+    ["reports a duplicate value", `${BLIND_WRITES} a?get:x a!=1,1`, 1],
+    ["reports a value that was never written", `${BLIND_WRITES} a?get:x a!=3`, 1],
     ["reports the value of a later write", "b?get:x b!=1 a?put:x=1 a!", 1],
     ["reports the value of a failed write", "a?put:x=1 a- b?get:x b!=1", 1],
-    ["leaves a stale value without siblings to other checkers", `${CHAIN} a?get:x a!=1`, 0],
+    ["leaves a stale value without siblings to other checkers", `${OVERWRITE} a?get:x a!=1`, 0],
   ])("%s", (_, text, violations) => {
-    expect(checkSiblings(historyOf(text)).violations).toHaveLength(violations);
+    expect(checkSiblings(parseCompactHistory(text)).violations).toHaveLength(violations);
   });
 
   test.each([
-    ["accepts replicas that hold the latest value", CHAIN, "2|2", 0],
-    ["reports an overwritten value that reappears", CHAIN, "2|1", 1],
-    ["reports a value held with the value that overwrote it", CHAIN, "1,2|2", 1],
+    ["accepts replicas that hold the latest value", OVERWRITE, "2|2", 0],
+    ["reports an overwritten value that reappears", OVERWRITE, "2|1", 1],
+    ["reports a value held with the value that overwrote it", OVERWRITE, "1,2|2", 1],
     ["reports a deleted value that reappears", DELETED, "1|", 1],
     [
       "accepts a value overwritten by a write of unknown outcome",
@@ -130,20 +139,27 @@ describe("the sibling checker", () => {
       0,
     ],
   ])("in the final state, %s", (_, text, final, violations) => {
-    const verdict = checkSiblings(historyOf(text), { final: finalOf(final) });
+    const verdict = checkSiblings(parseCompactHistory(text), { final: parseFinalState(final) });
     expect(verdict.violations, JSON.stringify(verdict)).toHaveLength(violations);
   });
 
   test("reports server clocks that contradict the causal order that clients observed", () => {
-    const text = `${CHAIN} c?put:x=3 c!`;
-    const right: Record<string, CausalOrder> = { 12: "before", 13: "concurrent", 23: "concurrent" };
-    const wrong = (changes: Record<string, CausalOrder>) => {
-      const serverOrder = (_: string, a: string, b: string) => ({ ...right, ...changes })[a + b];
-      return checkSiblings(historyOf(text), { serverOrder }).violations.map((one) => one.message);
+    const text = `${OVERWRITE} c?put:x=3 c!`;
+    const correctOrders: Record<string, CausalOrder> = {
+      12: "before",
+      13: "concurrent",
+      23: "concurrent",
     };
-    expect(wrong({})).toEqual([]);
-    expect(wrong({ 12: "concurrent" })).toHaveLength(1);
-    expect(wrong({ 13: "before" })).toEqual([
+    const listViolations = (changes: Record<string, CausalOrder>) => {
+      const serverOrder = (_: string, a: string, b: string) =>
+        ({ ...correctOrders, ...changes })[a + b];
+      return checkSiblings(parseCompactHistory(text), { serverOrder }).violations.map(
+        (violation) => violation.message,
+      );
+    };
+    expect(listViolations({})).toEqual([]);
+    expect(listViolations({ 12: "concurrent" })).toHaveLength(1);
+    expect(listViolations({ 13: "before" })).toEqual([
       'the order of the put "1" (line 1) relative to the put "3" (line 5) is "before" by the ' +
         'servers\' clocks, but "concurrent" by what clients observed',
     ]);

@@ -6,7 +6,7 @@
 import type { HistoryEvent } from "../../../cluster/checking/history.ts";
 import type { RandomStream } from "../../../cluster/runtime.ts";
 
-interface Running {
+interface PendingOperation {
   readonly process: number;
   readonly f: "get" | "put" | "cas";
   readonly key: string;
@@ -23,22 +23,30 @@ export interface GeneratorOptions {
   readonly withCas: boolean;
 }
 
-export function generateLinearizable(random: RandomStream, options: GeneratorOptions) {
+export function generateLinearizableHistory(random: RandomStream, options: GeneratorOptions) {
   const events: HistoryEvent[] = [];
   const store = new Map<string, string>();
-  const running: (Running | undefined)[] = Array.from({ length: options.processes });
+  const running: (PendingOperation | undefined)[] = Array.from({ length: options.processes });
   let nextProcess = options.processes;
-  const processOf = running.map((_, i) => i);
-  const lost: Running[] = [];
-  let asked = 0;
+  const processBySlot = running.map((_, i) => i);
+  const indeterminate: PendingOperation[] = [];
+  let startedCount = 0;
 
-  const emit = (operation: Running, type: HistoryEvent["type"]) => {
+  const emit = (operation: PendingOperation, type: HistoryEvent["type"]) => {
     const { process, f, key, value, result } = operation;
     const isRead = f === "get" && type === "ok";
-    const shown = isRead ? { value: result! } : value === undefined ? {} : { value };
-    events.push({ index: events.length, time: events.length, process, type, f, key, ...shown });
+    const valueField = isRead ? { value: result! } : value === undefined ? {} : { value };
+    events.push({
+      index: events.length,
+      time: events.length,
+      process,
+      type,
+      f,
+      key,
+      ...valueField,
+    });
   };
-  const takeEffect = (operation: Running) => {
+  const takeEffect = (operation: PendingOperation) => {
     operation.isDone = true;
     const now = store.get(operation.key) ?? null;
     operation.result = now;
@@ -51,29 +59,29 @@ export function generateLinearizable(random: RandomStream, options: GeneratorOpt
   const begin = (slot: number) => {
     const key = `k${random.nextBelow(options.keys)}`;
     const kind = random.nextBelow(options.withCas ? 4 : 3);
-    const fresh = `v${asked++}`;
+    const uniqueValue = `v${startedCount++}`;
     const f = kind < 1 ? "put" : kind < 3 ? "get" : "cas";
     // The cas expects the current value, which often still matches when it takes effect.
-    const cas: [string | null, string] = [store.get(key) ?? null, fresh];
-    const value = f === "put" ? fresh : f === "cas" ? cas : undefined;
-    const process = processOf[slot]!;
+    const cas: [string | null, string] = [store.get(key) ?? null, uniqueValue];
+    const value = f === "put" ? uniqueValue : f === "cas" ? cas : undefined;
+    const process = processBySlot[slot]!;
     const rest = { result: undefined, matched: true, isDone: false };
-    const operation: Running = { process, f, key, value, ...rest };
+    const operation: PendingOperation = { process, f, key, value, ...rest };
     running[slot] = operation;
     emit(operation, "invoke");
   };
 
-  while (asked < options.operations || running.some((one) => one !== undefined)) {
+  while (startedCount < options.operations || running.some((pending) => pending !== undefined)) {
     const slot = random.nextBelow(options.processes);
     const operation = running[slot];
-    const ghost = lost[random.nextBelow(lost.length + 1)];
-    if (ghost !== undefined && !ghost.isDone && random.nextBelow(8) === 0) takeEffect(ghost);
+    const delayed = indeterminate[random.nextBelow(indeterminate.length + 1)];
+    if (delayed !== undefined && !delayed.isDone && random.nextBelow(8) === 0) takeEffect(delayed);
     if (operation === undefined) {
-      if (asked < options.operations) begin(slot);
+      if (startedCount < options.operations) begin(slot);
     } else if (random.nextBelow(25) === 0) {
       emit(operation, "info");
-      lost.push(operation);
-      processOf[slot] = nextProcess++;
+      indeterminate.push(operation);
+      processBySlot[slot] = nextProcess++;
       running[slot] = undefined;
     } else if (!operation.isDone) {
       takeEffect(operation);
@@ -86,13 +94,13 @@ export function generateLinearizable(random: RandomStream, options: GeneratorOpt
   return events;
 }
 
-interface Completed {
+interface CompletedOperation {
   readonly call: number;
   readonly end: number;
   readonly event: HistoryEvent;
 }
 
-export type Fault = "stale read" | "read of the future" | "dropped write";
+export type HistoryFault = "stale read" | "read of the future" | "dropped write";
 
 /**
  * Returns the history with one injected fault, or undefined if it has no suitable operations:
@@ -101,48 +109,48 @@ export type Fault = "stale read" | "read of the future" | "dropped write";
  *  - read of the future: a read returns the value of a write that began after the read completed;
  *  - dropped write: after all other operations, a write is acknowledged but a later read misses it.
  */
-export function plantFault(
+export function injectHistoryFault(
   events: readonly HistoryEvent[],
-  fault: Fault,
+  fault: HistoryFault,
   random: RandomStream,
 ): HistoryEvent[] | undefined {
-  const done = completedOf(events);
+  const done = listCompletedOperations(events);
   const writes = done.filter(({ event }) => event.f !== "get");
   const reads = done.filter(({ event }) => event.f === "get");
   if (fault === "dropped write") {
     const old = pick(writes, random);
     return old && dropWrite(events, old.event);
   }
-  const candidates: [Completed, Completed][] = [];
+  const candidates: [CompletedOperation, CompletedOperation][] = [];
   for (const read of reads) {
     for (const source of writes.filter(({ event }) => event.key === read.event.key)) {
       const isFuture = source.call > read.end;
-      const hidden = writes.some((middle) => {
+      const isOverwritten = writes.some((middle) => {
         const { key } = middle.event;
         return key === read.event.key && source.end < middle.call && middle.end < read.call;
       });
-      if (fault === "stale read" ? hidden : isFuture) candidates.push([read, source]);
+      if (fault === "stale read" ? isOverwritten : isFuture) candidates.push([read, source]);
     }
   }
   const found = pick(candidates, random);
   if (found === undefined) return undefined;
   const [read, source] = found;
   return events.map((event, position) => {
-    return position === read.end ? { ...event, value: writtenBy(source.event) } : event;
+    return position === read.end ? { ...event, value: getWrittenValue(source.event) } : event;
   });
 }
 
-function pick<T>(from: readonly T[], random: RandomStream): T | undefined {
-  return from[random.nextBelow(from.length + 1) % Math.max(1, from.length)];
+function pick<T>(items: readonly T[], random: RandomStream): T | undefined {
+  return items[random.nextBelow(items.length + 1) % Math.max(1, items.length)];
 }
 
-function writtenBy({ value }: HistoryEvent): string {
+function getWrittenValue({ value }: HistoryEvent): string {
   return typeof value === "string" ? value : value![1]!;
 }
 
-function completedOf(events: readonly HistoryEvent[]): Completed[] {
+function listCompletedOperations(events: readonly HistoryEvent[]): CompletedOperation[] {
   const open = new Map<number, number>();
-  const done: Completed[] = [];
+  const done: CompletedOperation[] = [];
   for (const [end, event] of events.entries()) {
     if (event.type === "invoke") open.set(event.process, end);
     else if (event.type === "ok") done.push({ call: open.get(event.process)!, end, event });
@@ -153,12 +161,12 @@ function completedOf(events: readonly HistoryEvent[]): Completed[] {
 /** Appends an acknowledged write, followed by a read that returns the value that `old` wrote. */
 function dropWrite(events: readonly HistoryEvent[], old: HistoryEvent): HistoryEvent[] {
   const process = 1 + Math.max(...events.map((event) => event.process));
-  const at = { index: 0, time: events.length, process, key: old.key };
+  const common = { index: 0, time: events.length, process, key: old.key };
   return [
     ...events,
-    { ...at, type: "invoke", f: "put", value: "dropped" },
-    { ...at, type: "ok", f: "put", value: "dropped" },
-    { ...at, type: "invoke", f: "get" },
-    { ...at, type: "ok", f: "get", value: writtenBy(old) },
+    { ...common, type: "invoke", f: "put", value: "dropped" },
+    { ...common, type: "ok", f: "put", value: "dropped" },
+    { ...common, type: "invoke", f: "get" },
+    { ...common, type: "ok", f: "get", value: getWrittenValue(old) },
   ];
 }

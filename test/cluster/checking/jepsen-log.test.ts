@@ -2,18 +2,37 @@ import { describe, expect, test } from "vitest";
 import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import { parseHistory } from "../../../cluster/checking/parse-history.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { errorOf, judge, judgeTuples, log, REFUSALS, takeHistory } from "./judge-text.ts";
+import {
+  catchHistoryError,
+  checkIndependentKeys,
+  formatJepsenLog,
+  isTextLinearizable,
+  PARSE_ERROR_CODES,
+  parseAndValidateHistory,
+} from "./history-text.ts";
 
 describe("jepsen-log", () => {
-  const start = ["0\t:invoke\t:write\t1", "0\t:ok\t:write\t1"];
+  const initialWrite = ["0\t:invoke\t:write\t1", "0\t:ok\t:write\t1"];
 
   test("a failed cas implies that the register held a different value", () => {
     const cas = (value: string) => ["1 :invoke :cas [1 2]", `1 :fail :cas ${value}`];
-    expect(judge(log(...start, ...cas("[1 2]")), "jepsen-log")).toBe(false);
-    expect(judge(log("1 :invoke :cas [1 2]", "1 :fail :cas [1 2]"), "jepsen-log")).toBe(true);
+    expect(
+      isTextLinearizable(formatJepsenLog(...initialWrite, ...cas("[1 2]")), "jepsen-log"),
+    ).toBe(false);
+    expect(
+      isTextLinearizable(
+        formatJepsenLog("1 :invoke :cas [1 2]", "1 :fail :cas [1 2]"),
+        "jepsen-log",
+      ),
+    ).toBe(true);
     // A cas that timed out implies nothing about the value.
     const after = ["2 :invoke :read nil", "2 :ok :read 2"];
-    expect(judge(log(...start, ...cas(":timed-out"), ...after), "jepsen-log")).toBe(true);
+    expect(
+      isTextLinearizable(
+        formatJepsenLog(...initialWrite, ...cas(":timed-out"), ...after),
+        "jepsen-log",
+      ),
+    ).toBe(true);
   });
 
   test.each([
@@ -45,30 +64,34 @@ describe("jepsen-log", () => {
     ["sql: OK 1 row val 4", true],
     [":what-is-this", true],
     ["100% full", true],
-  ])("after a cas that failed with %j, linearizable is %s", (error, isRight) => {
+  ])("after a cas that failed with %j, linearizable is %s", (error, isLinearizable) => {
     for (const space of [" ", "\t"]) {
       const failed = ["1", ":fail", ":cas", "[1 2]", error].join(space);
-      const text = log(...start, "1 :invoke :cas [1 2]", failed);
-      expect(judge(text, "jepsen-log")).toBe(isRight);
+      const text = formatJepsenLog(...initialWrite, "1 :invoke :cas [1 2]", failed);
+      expect(isTextLinearizable(text, "jepsen-log")).toBe(isLinearizable);
       const keyed = text
         .replaceAll("[1 2]", '["a b]" [1 2]]')
         .replaceAll(":write\t1", ':write\t["a b]" 1]');
-      expect(judgeTuples(keyed, "jepsen-log").linearizable).toBe(isRight);
+      expect(checkIndependentKeys(keyed, "jepsen-log").linearizable).toBe(isLinearizable);
     }
   });
 
   test("a cas that timed out may have taken effect, although the log marks it as failed", () => {
-    const readAfter = (error: string) =>
-      log(...start, "1 :invoke :cas [1 2]", `1 :fail :cas [1 2] ${error}`, "2 :invoke :read nil") +
-      log("2 :ok :read 2");
-    expect(judge(readAfter(":timeout"), "jepsen-log")).toBe(true);
-    expect(judge(readAfter(":connection-refused"), "jepsen-log")).toBe(false);
+    const createLogWithError = (error: string) =>
+      formatJepsenLog(
+        ...initialWrite,
+        "1 :invoke :cas [1 2]",
+        `1 :fail :cas [1 2] ${error}`,
+        "2 :invoke :read nil",
+      ) + formatJepsenLog("2 :ok :read 2");
+    expect(isTextLinearizable(createLogWithError(":timeout"), "jepsen-log")).toBe(true);
+    expect(isTextLinearizable(createLogWithError(":connection-refused"), "jepsen-log")).toBe(false);
   });
 
   test("a missing key is consistent with a cas that expected the initial value", () => {
     const cas = ["1 :invoke :cas [nil 2]", "1 :fail :cas [nil 2] :key-does-not-exist"];
-    expect(judge(log(...cas), "jepsen-log")).toBe(true);
-    const zero = parseHistory(log(...cas).replaceAll("nil", "0"), "jepsen-log");
+    expect(isTextLinearizable(formatJepsenLog(...cas), "jepsen-log")).toBe(true);
+    const zero = parseHistory(formatJepsenLog(...cas).replaceAll("nil", "0"), "jepsen-log");
     const options = { model: "cas-register", initial: 0 } as const;
     expect(checkRecordedHistory(zero, options).linearizable).toBe(true);
   });
@@ -81,18 +104,18 @@ describe("jepsen-log", () => {
       ["jepsen worker 1", "1\t:invoke\t:read\tnil"],
       ["jepsen worker 1", `1\t:ok\t:read\t${last}`],
     ];
-    const around = (text: string, other: (message: string) => string) =>
+    const addSurroundingOutput = (text: string, other: (message: string) => string) =>
       `$ lein run test\n${other("Setting up n1")}\n${text}\n${other("{:valid? true,")}\n` +
       " :f {:type :ok}}\n\nEverything looks good!\n";
     test.each<[string, (last: string) => string]>([
-      ["log4j", (last) => log(...events(last).map(([, event]) => event!))],
+      ["log4j", (last) => formatJepsenLog(...events(last).map(([, event]) => event!))],
       [
         "console (Jepsen until 2020, and Maelstrom)",
         (last) => {
           const line = (thread: string, logger: string, message: string) =>
             `INFO [2021-02-23 10:30:56,288] ${thread} - ${logger} ${message}`;
           const text = events(last).map(([thread, event]) => line(thread!, "jepsen.util", event!));
-          return around(text.join("\n"), (message) =>
+          return addSurroundingOutput(text.join("\n"), (message) =>
             line("node n1", "maelstrom.process", message),
           );
         },
@@ -104,7 +127,9 @@ describe("jepsen-log", () => {
             `INFO\t[${thread}] ${logger}: ${message}`;
           const text = events(last).map(([thread, event]) => line(thread!, "jepsen.util", event!));
           const waits = line("n1", "jepsen.util", "Waiting for port 2379 ...");
-          return around([waits, ...text].join("\n"), (it) => line("n1", "jepsen.core", it));
+          return addSurroundingOutput([waits, ...text].join("\n"), (message) =>
+            line("n1", "jepsen.core", message),
+          );
         },
       ],
       [
@@ -114,86 +139,101 @@ describe("jepsen-log", () => {
             .map(([, event]) => `${event}\n`)
             .join(""),
       ],
-    ])("%s", (_, textOf) => {
-      expect(judge(textOf("1"), "jepsen-log")).toBe(true);
-      expect(judge(textOf("2"), "jepsen-log")).toBe(false);
-      expect(judge(textOf("1").replaceAll("\n", "\r\n"), "jepsen-log")).toBe(true);
+    ])("%s", (_, formatLog) => {
+      expect(isTextLinearizable(formatLog("1"), "jepsen-log")).toBe(true);
+      expect(isTextLinearizable(formatLog("2"), "jepsen-log")).toBe(false);
+      expect(isTextLinearizable(formatLog("1").replaceAll("\n", "\r\n"), "jepsen-log")).toBe(true);
     });
   });
 
   test("rejects a log that contains two tests", () => {
     const core = "INFO  jepsen.core - Relative time begins now\n";
-    const read = log("0 :invoke :read nil", "0 :ok :read nil");
-    expect(judge(core + log(...start), "jepsen-log")).toBe(true);
-    const both = core + log(...start) + core + read;
-    expect(errorOf(both, "jepsen-log")).toMatchObject({ code: "HISTORY_SYNTAX", line: 4 });
+    const read = formatJepsenLog("0 :invoke :read nil", "0 :ok :read nil");
+    expect(isTextLinearizable(core + formatJepsenLog(...initialWrite), "jepsen-log")).toBe(true);
+    const both = core + formatJepsenLog(...initialWrite) + core + read;
+    expect(catchHistoryError(both, "jepsen-log")).toMatchObject({
+      code: "HISTORY_SYNTAX",
+      line: 4,
+    });
   });
 
   test("an error may span several lines, but a malformed event is still rejected", () => {
     const bare =
       "0\t:invoke\t:write\t1\n0\t:info\t:write\t1\tjava.io.IOException: gone\n\tat a.b(C.java:1)\n";
     const read = (value: string) => `1\t:invoke\t:read\tnil\n1\t:ok\t:read\t${value}\n`;
-    expect(judge(bare + read("1"), "jepsen-log")).toBe(true);
-    expect(judge(bare + read("2"), "jepsen-log")).toBe(false);
-    expect(errorOf(`${bare}O\t:ok\t:read\t2`, "jepsen-log")).toMatchObject({ line: 4 });
-    expect(errorOf(`${bare}${read("1")}more`, "jepsen-log")).toMatchObject({ line: 6 });
-    expect(errorOf(`${bare}1\t:inv`, "jepsen-log")).toMatchObject({ line: 4 });
-    expect(errorOf(`${bare}1`, "jepsen-log")).toMatchObject({ line: 4 });
+    expect(isTextLinearizable(bare + read("1"), "jepsen-log")).toBe(true);
+    expect(isTextLinearizable(bare + read("2"), "jepsen-log")).toBe(false);
+    expect(catchHistoryError(`${bare}O\t:ok\t:read\t2`, "jepsen-log")).toMatchObject({ line: 4 });
+    expect(catchHistoryError(`${bare}${read("1")}more`, "jepsen-log")).toMatchObject({ line: 6 });
+    expect(catchHistoryError(`${bare}1\t:inv`, "jepsen-log")).toMatchObject({ line: 4 });
+    expect(catchHistoryError(`${bare}1`, "jepsen-log")).toMatchObject({ line: 4 });
   });
 
   test("handles timeouts, unfinished operations, other loggers and the nemesis", () => {
     const read = ["2 :invoke :read nil", "2 :ok :read 3", "2 :invoke :read nil"];
     const late = ["1 :invoke :write 3", "1 :info :write :timed-out"];
     const other = "WARN  jepsen.core - starting\n";
-    const text = other + log(":nemesis :info :start nil", ...start, ...late, ...read);
-    expect(judge(text, "jepsen-log")).toBe(true);
-    expect(judge(text.replace("1 :info :write :timed-out", "1 :ok :write 4"), "jepsen-log")).toBe(
-      true,
+    const text =
+      other + formatJepsenLog(":nemesis :info :start nil", ...initialWrite, ...late, ...read);
+    expect(isTextLinearizable(text, "jepsen-log")).toBe(true);
+    expect(
+      isTextLinearizable(text.replace("1 :info :write :timed-out", "1 :ok :write 4"), "jepsen-log"),
+    ).toBe(true);
+    expect(isTextLinearizable(text.replace(":ok :read 3", ":ok :read 7"), "jepsen-log")).toBe(
+      false,
     );
-    expect(judge(text.replace(":ok :read 3", ":ok :read 7"), "jepsen-log")).toBe(false);
-    expect(judge(text.replaceAll("\n", "\r\n"), "jepsen-log")).toBe(true);
+    expect(isTextLinearizable(text.replaceAll("\n", "\r\n"), "jepsen-log")).toBe(true);
     const timedOut = ["3 :invoke :read nil", "3 :fail :read :timed-out"];
-    expect(judge(text + log(...timedOut), "jepsen-log")).toBe(true);
+    expect(isTextLinearizable(text + formatJepsenLog(...timedOut), "jepsen-log")).toBe(true);
   });
 
   test("handles newer line formats, stack traces, and errors after values", () => {
-    const dated = (line: string) =>
+    const formatDatedLine = (line: string) =>
       `2024-01-02 10:11:12,123{GMT}\tINFO\t[jepsen worker 0] jepsen.util: ${line}\n`;
-    const stack = dated("x").replace(
+    const stack = formatDatedLine("x").replace(
       "jepsen.util: x",
       "jepsen.core: oops\n\tat a.b(C.java:1)\nwhy",
     );
     const late = ["0\t:invoke\t:write\t3", '0\t:info\t:write\t3\t[:gone "it"]'];
     const read = (value: string) => ["1\t:invoke\t:read\tnil", `1\t:ok\t:read\t${value}`];
-    const history = (value: string) => stack + [...late, ...read(value)].map(dated).join("");
-    expect(judge(history("3"), "jepsen-log")).toBe(true);
-    expect(judge(history("4"), "jepsen-log")).toBe(false);
-    expect(judge(log("5 :invoke :write 1") + history("3"), "jepsen-log", "register")).toBe(true);
-    expect(errorOf(`${stack}2024-01-02 10:1`, "jepsen-log")).toMatchObject({ line: 4 });
-    expect(errorOf(`${history("3")}why`, "jepsen-log")).toMatchObject({ code: "HISTORY_SYNTAX" });
+    const history = (value: string) =>
+      stack + [...late, ...read(value)].map(formatDatedLine).join("");
+    expect(isTextLinearizable(history("3"), "jepsen-log")).toBe(true);
+    expect(isTextLinearizable(history("4"), "jepsen-log")).toBe(false);
+    expect(
+      isTextLinearizable(
+        formatJepsenLog("5 :invoke :write 1") + history("3"),
+        "jepsen-log",
+        "register",
+      ),
+    ).toBe(true);
+    expect(catchHistoryError(`${stack}2024-01-02 10:1`, "jepsen-log")).toMatchObject({ line: 4 });
+    expect(catchHistoryError(`${history("3")}why`, "jepsen-log")).toMatchObject({
+      code: "HISTORY_SYNTAX",
+    });
     const tuples = ["0 :invoke :cas [7 [nil 2]]", "0 :ok :cas [7 [nil 2]]"];
-    expect(judgeTuples(log(...tuples), "jepsen-log").linearizable).toBe(true);
+    expect(checkIndependentKeys(formatJepsenLog(...tuples), "jepsen-log").linearizable).toBe(true);
     const flat = tuples.map((line) => line.replace("[7 [nil 2]]", "[7 nil 2]"));
-    expect(judgeTuples(log(...flat), "jepsen-log").linearizable).toBe(true);
+    expect(checkIndependentKeys(formatJepsenLog(...flat), "jepsen-log").linearizable).toBe(true);
   });
 
   test.each([
-    [log("0 :invoke :frob nil"), "HISTORY_OPERATION", 1],
-    [log("0 :begin :read nil"), "HISTORY_OPERATION", 1],
-    [log(...start, "0 :ok :write 1"), "HISTORY_COMPLETION", 3],
-    [log("0 :ok :write 1"), "HISTORY_COMPLETION", 1],
-    [log("0 :invoke :write 1", "0 :invoke :write 2"), "HISTORY_BUSY", 2],
-    [log("0 :invoke :write"), "HISTORY_VALUE", 1],
-    [log("0 :invoke :cas [1"), "HISTORY_SYNTAX", 1],
-    [log("0 :invoke :write 1 2"), "HISTORY_SYNTAX", 1],
-    [log("0 :invo"), "HISTORY_SYNTAX", 1],
-    [log("9007199254740993 :invoke :write 1"), "HISTORY_SYNTAX", 1],
-    [`${log(...start)}INFO  jepsen.ut`, "HISTORY_SYNTAX", 3],
-    [`${log(...start)}what is this`, "HISTORY_SYNTAX", 3],
-    [log("0 :invoke :acquire nil"), "HISTORY_MODEL", 1],
+    [formatJepsenLog("0 :invoke :frob nil"), "HISTORY_OPERATION", 1],
+    [formatJepsenLog("0 :begin :read nil"), "HISTORY_OPERATION", 1],
+    [formatJepsenLog(...initialWrite, "0 :ok :write 1"), "HISTORY_COMPLETION", 3],
+    [formatJepsenLog("0 :ok :write 1"), "HISTORY_COMPLETION", 1],
+    [formatJepsenLog("0 :invoke :write 1", "0 :invoke :write 2"), "HISTORY_BUSY", 2],
+    [formatJepsenLog("0 :invoke :write"), "HISTORY_VALUE", 1],
+    [formatJepsenLog("0 :invoke :cas [1"), "HISTORY_SYNTAX", 1],
+    [formatJepsenLog("0 :invoke :write 1 2"), "HISTORY_SYNTAX", 1],
+    [formatJepsenLog("0 :invo"), "HISTORY_SYNTAX", 1],
+    [formatJepsenLog("9007199254740993 :invoke :write 1"), "HISTORY_SYNTAX", 1],
+    [`${formatJepsenLog(...initialWrite)}INFO  jepsen.ut`, "HISTORY_SYNTAX", 3],
+    [`${formatJepsenLog(...initialWrite)}what is this`, "HISTORY_SYNTAX", 3],
+    [formatJepsenLog("0 :invoke :acquire nil"), "HISTORY_MODEL", 1],
     ["INFO  jepsen.core - hello\n", "HISTORY_EMPTY", 1],
   ])("rejects %.80j", (text, code, line) => {
-    expect(errorOf(text, "jepsen-log")).toMatchObject({ code, line });
+    expect(catchHistoryError(text, "jepsen-log")).toMatchObject({ code, line });
   });
 });
 
@@ -205,17 +245,18 @@ test.each([true, false])(
       ...['1 :invoke :cas ["a b" [1 2]]', '1 :fail :cas ["a b" [1 2]] [:timeout "it is late"]'],
       ...["2 :invoke :read [7 nil]", "2 :ok :read [7 1]", "3 :invoke :write [7 4]"],
     ];
-    const written = log(...events.slice(0, 2));
+    const written = formatJepsenLog(...events.slice(0, 2));
     const others = "INFO [2021-02-23 10:30:56,288] main - jepsen.core hello\n\tat a.b(C.java:1)\n";
     const last = "2024-01-02 10:11:12,123{GMT}\tINFO\t[worker 0] jepsen.util: 3 :info :write [7 4]";
     fuzz({
-      samples: [others + log(...events) + last, events.join("\n"), written].map((text) =>
-        Buffer.from(
-          isIndependent ? text : text.replaceAll(/\[(?:7|"a b") (.*?)\]( |\n|$)/g, "$1$2"),
-        ),
+      samples: [others + formatJepsenLog(...events) + last, events.join("\n"), written].map(
+        (text) =>
+          Buffer.from(
+            isIndependent ? text : text.replaceAll(/\[(?:7|"a b") (.*?)\]( |\n|$)/g, "$1$2"),
+          ),
       ),
-      refusals: REFUSALS,
-      takes: (input) => takeHistory(input, "jepsen-log", isIndependent),
+      rejectionCodes: PARSE_ERROR_CODES,
+      accepts: (input) => parseAndValidateHistory(input, "jepsen-log", isIndependent),
     });
   },
 );

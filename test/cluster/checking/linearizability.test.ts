@@ -15,15 +15,15 @@ import {
 import { type HistoryFormat, parseHistory } from "../../../cluster/checking/parse-history.ts";
 import { findRegisterContradiction } from "../../../cluster/checking/zones.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bruteForce } from "./brute-force.ts";
-import { historyOf } from "./build.ts";
-import { type Fault, generateLinearizable, plantFault } from "./generate.ts";
+import { isLinearizableByBruteForce } from "./brute-force.ts";
+import { parseCompactHistory } from "./compact-history.ts";
+import { generateLinearizableHistory, type HistoryFault, injectHistoryFault } from "./generate.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
-const vectors = process.env.RINGBENCH_VECTORS;
+const vectorsDir = process.env.RINGBENCH_VECTORS;
 
-function verdictOf(text: string, model: ModelName = "cas-register") {
-  return checkLinearizability(historyOf(text), { model }).linearizable;
+function checkCompactHistory(text: string, model: ModelName = "cas-register") {
+  return checkLinearizability(parseCompactHistory(text), { model }).linearizable;
 }
 
 describe("small histories", () => {
@@ -88,7 +88,7 @@ describe("small histories", () => {
     ],
     ["treats each key as a separate register", "a?put:x=1 a! a?get:y a!", true],
   ])("%s", (_, text, expected) => {
-    expect(verdictOf(text)).toBe(expected);
+    expect(checkCompactHistory(text)).toBe(expected);
   });
 
   test("accepts an empty history", () => {
@@ -97,7 +97,9 @@ describe("small histories", () => {
   });
 
   test("a violation names the key, the events and the nearby operations", () => {
-    const events = historyOf("a?put:y=9 a! a?put:x=1 a! a?put:x=2 a! b?get:x c?get:x c! b!=1");
+    const events = parseCompactHistory(
+      "a?put:y=9 a! a?put:x=1 a! a?put:x=2 a! b?get:x c?get:x c! b!=1",
+    );
     const { linearizable, violations } = checkLinearizability(events, { model: "register" });
     expect(linearizable).toBe(false);
     expect(violations).toHaveLength(1);
@@ -111,16 +113,17 @@ describe("small histories", () => {
   });
 
   test("keys can have an initial value", () => {
-    const initialOf = (text: string, initial: string | null) =>
-      checkLinearizability(historyOf(text), { model: "cas-register", initial }).linearizable;
-    expect(initialOf("a?get:x a!=7 a?get:y a!=7", "7")).toBe(true);
-    expect(initialOf("a?get:x a!", "7")).toBe(false);
-    expect(initialOf("a?cas:x=7,8 a! a?get:x a!=8", "7")).toBe(true);
-    expect(initialOf("a?get:x a!", null)).toBe(true);
+    const checkWithInitialValue = (text: string, initial: string | null) =>
+      checkLinearizability(parseCompactHistory(text), { model: "cas-register", initial })
+        .linearizable;
+    expect(checkWithInitialValue("a?get:x a!=7 a?get:y a!=7", "7")).toBe(true);
+    expect(checkWithInitialValue("a?get:x a!", "7")).toBe(false);
+    expect(checkWithInitialValue("a?cas:x=7,8 a! a?get:x a!=8", "7")).toBe(true);
+    expect(checkWithInitialValue("a?get:x a!", null)).toBe(true);
   });
 
   test("rejects a read with several values, which a register cannot return", () => {
-    const events = historyOf("a?put:x=1 a! a?get:x a!=1,2");
+    const events = parseCompactHistory("a?put:x=1 a! a?get:x a!=1,2");
     expect(() => checkLinearizability(events, { model: "register" })).toThrow(
       expect.objectContaining({ code: "HISTORY_MODEL", line: 4 }),
     );
@@ -132,7 +135,7 @@ describe("small histories", () => {
  * never written. One value is written twice, so that a read does not identify its write and the
  * checker must try every order.
  */
-function hardHistory(writers: number): string {
+function createHardHistory(writers: number): string {
   const names = Array.from({ length: writers }, (_, i) => String.fromCharCode(97 + i));
   const begin = names.map((name, i) => `${name}?put:x=${i % (writers - 1)}`);
   const ends = names.map((name) => `${name}!`);
@@ -141,7 +144,7 @@ function hardHistory(writers: number): string {
 
 describe("the limit on search states", () => {
   test("the verdict is unknown if the search exceeds the limit", () => {
-    const events = historyOf(hardHistory(10));
+    const events = parseCompactHistory(createHardHistory(10));
     const options = { model: "register" as const, statesMax: 500 };
     const result = checkLinearizability(events, options);
     expect(result).toMatchObject({ linearizable: "unknown", undecided: ["x"], violations: [] });
@@ -150,7 +153,7 @@ describe("the limit on search states", () => {
 
   test("a violation on one key is found even if another key exceeds the limit", () => {
     const bad = "a?put:y=1 a! a?put:y=2 a! a?get:y a!=1";
-    const events = historyOf(`${hardHistory(12)} ${bad}`);
+    const events = parseCompactHistory(`${createHardHistory(12)} ${bad}`);
     const result = checkLinearizability(events, { model: "register", statesMax: 3000 });
     expect(result).toMatchObject({ linearizable: false });
     expect(result.violations[0]!.key).toBe("y");
@@ -166,13 +169,15 @@ describe("many concurrent writes of distinct values to one key", () => {
   });
 
   test("are checked without a search", () => {
-    const result = checkLinearizability(historyOf(rounds.join(" ")), { model: "register" });
+    const result = checkLinearizability(parseCompactHistory(rounds.join(" ")), {
+      model: "register",
+    });
     expect(result).toMatchObject({ linearizable: true, states: 0, undecided: [] });
   });
 
   test("a stale read among them is reported with the operations that contradict it", () => {
     const late = "z?get:x z!=r50w7";
-    const events = historyOf([...rounds, late].join(" "));
+    const events = parseCompactHistory([...rounds, late].join(" "));
     const { linearizable, violations } = checkLinearizability(events, { model: "register" });
     expect(linearizable).toBe(false);
     expect(violations[0]!.message).toMatch(/includes all of these:\n.*read "r50w7"/s);
@@ -186,7 +191,7 @@ test("many operations of unknown outcome need only a small search", () => {
   for (const [i, name] of names.entries()) events.push(`${name}?put:x=${i % 3} ${name}~`);
   for (let i = 0; i < 60; i++) events.push(`z?get:x z!=${i % 3}`);
   // 23 writes can explain at most 23 changes of value, but the reads observe 60.
-  const { linearizable, states } = checkLinearizability(historyOf(events.join(" ")), {
+  const { linearizable, states } = checkLinearizability(parseCompactHistory(events.join(" ")), {
     model: "register",
   });
   expect(linearizable).toBe(false);
@@ -195,7 +200,7 @@ test("many operations of unknown outcome need only a small search", () => {
 
 test("a long history with hundreds of operations of unknown outcome is decided", () => {
   const sizes = { operations: 6000, processes: 10, keys: 1, withCas: true };
-  const events = generateLinearizable(new Random(1), sizes);
+  const events = generateLinearizableHistory(new Random(1), sizes);
   expect(events.filter(({ type }) => type === "info").length).toBeGreaterThan(200);
   const options = { model: "cas-register" as const, statesMax: 300_000 };
   expect(checkLinearizability(events, options).linearizable).toBe(true);
@@ -204,7 +209,7 @@ test("a long history with hundreds of operations of unknown outcome is decided",
 const COUNT = NIGHTLY ? 10_000 : 1000;
 
 describe(`${COUNT} generated histories`, () => {
-  const optionsOf = (seed: number) => ({
+  const getGeneratorOptions = (seed: number) => ({
     operations: 20 + (seed % 60),
     processes: 2 + (seed % 7),
     keys: 1 + (seed % 3),
@@ -213,21 +218,21 @@ describe(`${COUNT} generated histories`, () => {
 
   test("are accepted if they are linearizable by construction", () => {
     for (let seed = 1; seed <= COUNT; seed++) {
-      const events = generateLinearizable(new Random(seed), optionsOf(seed));
+      const events = generateLinearizableHistory(new Random(seed), getGeneratorOptions(seed));
       const result = checkLinearizability(events, { model: "cas-register" });
       expect(result.linearizable, `seed ${seed}`).toBe(true);
     }
   });
 
-  const faults: readonly Fault[] = ["stale read", "read of the future", "dropped write"];
+  const faults: readonly HistoryFault[] = ["stale read", "read of the future", "dropped write"];
   test.each(faults)("are rejected if they contain a %s", (fault) => {
-    let planted = 0;
-    for (let seed = 1; planted < COUNT; seed++) {
+    let injectedCount = 0;
+    for (let seed = 1; injectedCount < COUNT; seed++) {
       const random = new Random(seed);
-      const good = generateLinearizable(random, optionsOf(seed));
-      const events = plantFault(good, fault, random);
+      const good = generateLinearizableHistory(random, getGeneratorOptions(seed));
+      const events = injectHistoryFault(good, fault, random);
       if (events === undefined) continue;
-      planted++;
+      injectedCount++;
       const result = checkLinearizability(events, { model: "cas-register" });
       expect(result.linearizable, `${fault}, seed ${seed}`).toBe(false);
     }
@@ -247,7 +252,11 @@ const OPERATIONS: Readonly<Record<ModelName, readonly OperationName[]>> = {
  *
  * @param areDistinct whether every write has a unique value
  */
-function randomHistory(random: Random, model: ModelName, areDistinct = false): RecordedHistory {
+function generateRandomHistory(
+  random: Random,
+  model: ModelName,
+  areDistinct = false,
+): RecordedHistory {
   const count = 1 + random.nextBelow(6);
   const events: RecordedEvent[] = [];
   const open: RecordedEvent[] = [];
@@ -256,9 +265,17 @@ function randomHistory(random: Random, model: ModelName, areDistinct = false): R
     const line = events.length + 1;
     if (begun < count && (open.length === 0 || random.nextBelow(2) === 0)) {
       const f = OPERATIONS[model][random.nextBelow(OPERATIONS[model].length)]!;
-      const own = areDistinct || model === "set" ? begun : value();
-      const given = f === "cas" ? ([value(), value()] as const) : f === "read" ? null : own;
-      const event = { line, process: begun++, type: "invoke", f, key: "", value: given } as const;
+      const writtenValue = areDistinct || model === "set" ? begun : value();
+      const argument =
+        f === "cas" ? ([value(), value()] as const) : f === "read" ? null : writtenValue;
+      const event = {
+        line,
+        process: begun++,
+        type: "invoke",
+        f,
+        key: "",
+        value: argument,
+      } as const;
       events.push(event);
       open.push(event);
       continue;
@@ -277,8 +294,8 @@ function randomHistory(random: Random, model: ModelName, areDistinct = false): R
           : [null, 0, 1, 2, 3][random.nextBelow(areDistinct ? 5 : 3)]!;
     const failures = [undefined, "mismatch", "absent", "refused", "unknown"] as const;
     const failure = type === "fail" ? failures[random.nextBelow(5)] : undefined;
-    const told = event!.f === "read" ? read : event!.value;
-    events.push({ ...event!, line, type, value: told, failure });
+    const completionValue = event!.f === "read" ? read : event!.value;
+    events.push({ ...event!, line, type, value: completionValue, failure });
   }
   return {
     events,
@@ -295,7 +312,7 @@ describe("agrees with the brute-force checker", () => {
     (model) => {
       const verdicts = { true: 0, false: 0 };
       for (let seed = 1; seed <= count; seed++) {
-        const history = randomHistory(new Random(seed), model);
+        const history = generateRandomHistory(new Random(seed), model);
         // Some histories have an initial value that operations also write and expect.
         const initial =
           seed % 3 > 0 || model === "mutex" || model === "set"
@@ -303,10 +320,10 @@ describe("agrees with the brute-force checker", () => {
             : model === "kv-append"
               ? "a"
               : 0;
-        const wanted = bruteForce(toRecordedOperations(history), model, initial);
+        const expected = isLinearizableByBruteForce(toRecordedOperations(history), model, initial);
         const { linearizable } = checkRecordedHistory(history, { model, initial });
-        expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(wanted);
-        verdicts[`${wanted}`]++;
+        expect(linearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
+        verdicts[`${expected}`]++;
       }
       // Both verdicts must be common, or the agreement would mean little.
       expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(count / 10);
@@ -316,12 +333,12 @@ describe("agrees with the brute-force checker", () => {
   test(`on ${count} small histories of a register whose written values differ`, () => {
     const verdicts = { true: 0, false: 0 };
     for (let seed = 1; seed <= count; seed++) {
-      const history = randomHistory(new Random(seed), "register", true);
+      const history = generateRandomHistory(new Random(seed), "register", true);
       const operations = toRecordedOperations(history);
-      const wanted = bruteForce(operations, "register");
-      const isRight = findRegisterContradiction(operations, null)?.length === 0;
-      expect(isRight, `seed ${seed}: ${JSON.stringify(history)}`).toBe(wanted);
-      verdicts[`${wanted}`]++;
+      const expected = isLinearizableByBruteForce(operations, "register");
+      const isLinearizable = findRegisterContradiction(operations, null)?.length === 0;
+      expect(isLinearizable, `seed ${seed}: ${JSON.stringify(history)}`).toBe(expected);
+      verdicts[`${expected}`]++;
     }
     expect(Math.min(verdicts.true, verdicts.false)).toBeGreaterThan(count / 10);
   });
@@ -335,8 +352,8 @@ describe("agrees with the brute-force checker", () => {
       ["write", 1],
       ["cas", [0, 1]],
     ];
-    let judged = 0;
-    for (const order of interleavings([0, 0, 1, 1, 2, 2])) {
+    let checkedCount = 0;
+    for (const order of generateInterleavings([0, 0, 1, 1, 2, 2])) {
       for (let choice = 0; choice < kinds.length ** 3; choice++) {
         const begun = new Set<number>();
         const events = order.map((process, i): RecordedEvent => {
@@ -351,28 +368,29 @@ describe("agrees with the brute-force checker", () => {
           reusesProcesses: false,
           completionsRepeatValue: false,
         };
-        const wanted = bruteForce(toRecordedOperations(history), "cas-register");
+        const expected = isLinearizableByBruteForce(toRecordedOperations(history), "cas-register");
         const { linearizable } = checkRecordedHistory(history, { model: "cas-register" });
-        if (linearizable !== wanted) expect(linearizable, JSON.stringify(events)).toBe(wanted);
-        judged++;
+        if (linearizable !== expected) expect(linearizable, JSON.stringify(events)).toBe(expected);
+        checkedCount++;
       }
     }
-    expect(judged).toBe(90 * 216);
+    expect(checkedCount).toBe(90 * 216);
   });
 });
 
 /** Generates all distinct orderings of a multiset. */
-function* interleavings(items: readonly number[]): Generator<number[]> {
+function* generateInterleavings(items: readonly number[]): Generator<number[]> {
   if (items.length === 0) yield [];
   for (const item of new Set(items)) {
-    const at = items.indexOf(item);
-    for (const rest of interleavings(items.filter((_, i) => i !== at))) yield [item, ...rest];
+    const index = items.indexOf(item);
+    for (const rest of generateInterleavings(items.filter((_, i) => i !== index)))
+      yield [item, ...rest];
   }
 }
 
-describe.skipIf(!vectors)("published histories (skipped without RINGBENCH_VECTORS)", () => {
+describe.skipIf(!vectorsDir)("published histories (skipped without RINGBENCH_VECTORS)", () => {
   test("get the verdicts that their labels specify", () => {
-    const dir = path.join(vectors!, "histories");
+    const dir = path.join(vectorsDir!, "histories");
     const lines = fs.readFileSync(path.join(dir, "labels.tsv"), "utf8").trim().split("\n");
     expect(lines[0]).toBe("file\tmodel\tformat\tlinearizable");
     for (const line of lines.slice(1)) {

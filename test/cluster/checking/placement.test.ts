@@ -15,7 +15,7 @@ const NODES = ["a", "b", "c", "d"].map((id, i) => {
   return { id, capacity: 1, rack: i % 2 === 0 ? "left" : "right", dc: "x" };
 });
 
-function sound(change: Partial<JudgedRing> = {}): JudgedRing {
+function createValidRing(change: Partial<JudgedRing> = {}): JudgedRing {
   const tokens = [2 ** 29 - 1, 2 ** 30 - 1, 2 ** 31 - 1, 2 ** 32 - 1];
   const ring = { epoch: 3, nodes: NODES, tokens, owners: [0, 1, 2, 3], ...change };
   const lookup = (position: number) => {
@@ -33,14 +33,17 @@ const LISTS = [
   ["c", "d"],
   ["d", "a"],
 ];
-const listsOf = (lists: readonly (readonly string[])[], missing: JudgedList["missing"] = []) => {
+const createListLookup = (
+  lists: readonly (readonly string[])[],
+  missing: JudgedList["missing"] = [],
+) => {
   return (vnode: number): JudgedList => ({ nodes: lists[vnode]!, missing });
 };
 
 describe("P1, ownership", () => {
   test("holds for a valid ring", () => {
-    expect(checkOwnership(sound())).toEqual([]);
-    expect(checkOwnership(sound({ tokens: [7], owners: [1] }))).toEqual([]);
+    expect(checkOwnership(createValidRing())).toEqual([]);
+    expect(checkOwnership(createValidRing({ tokens: [7], owners: [1] }))).toEqual([]);
   });
 
   test.each<[string, Partial<JudgedRing>]>([
@@ -52,10 +55,13 @@ describe("P1, ownership", () => {
     ["an owner that does not exist", { owners: [0, 1, 2, 4] }],
     ["fewer owners than tokens", { owners: [0, 1, 2] }],
     ["a duplicate node id", { nodes: [...NODES.slice(0, 3), NODES[0]!] }],
-    ["a lookup that is off by one at tokens", { lookup: (p) => sound().lookup((p + 1) % 2 ** 32) }],
+    [
+      "a lookup that is off by one at tokens",
+      { lookup: (p) => createValidRing().lookup((p + 1) % 2 ** 32) },
+    ],
     ["a lookup that never wraps around", { tokens: [1, 2, 3, 4], lookup: (p) => (p > 4 ? 3 : 0) }],
   ])("is violated by %s", (_, change) => {
-    const problems = checkOwnership(sound(change));
+    const problems = checkOwnership(createValidRing(change));
     expect(problems.length).toBeGreaterThan(0);
     expect(new Set(problems.map(({ property }) => property))).toEqual(new Set(["P1"]));
   });
@@ -63,10 +69,12 @@ describe("P1, ownership", () => {
 
 describe("P2, preference lists", () => {
   test("holds for valid lists", () => {
-    expect(checkLists(sound(), { x: 2 }, listsOf(LISTS))).toEqual([]);
-    const five = [..."abcd"].map((_, i) => [..."abcd".slice(i), ..."abcd".slice(0, i)]);
+    expect(checkLists(createValidRing(), { x: 2 }, createListLookup(LISTS))).toEqual([]);
+    const listsOfAllNodes = [..."abcd"].map((_, i) => [..."abcd".slice(i), ..."abcd".slice(0, i)]);
     const missing = [{ dc: "x", replicas: 1 }];
-    expect(checkLists(sound(), { x: 5 }, listsOf(five, missing))).toEqual([]);
+    expect(
+      checkLists(createValidRing(), { x: 5 }, createListLookup(listsOfAllNodes, missing)),
+    ).toEqual([]);
   });
 
   test.each<[string, readonly string[], JudgedList["missing"]]>([
@@ -78,7 +86,7 @@ describe("P2, preference lists", () => {
     ["a first node that is not the owner", ["b", "a"], []],
     ["a false report of missing replicas", ["a", "b"], [{ dc: "x", replicas: 1 }]],
   ])("is violated by %s", (_, list, missing) => {
-    const problems = checkLists(sound(), { x: 2 }, (vnode) => {
+    const problems = checkLists(createValidRing(), { x: 2 }, (vnode) => {
       return vnode === 0 ? { nodes: list, missing } : { nodes: LISTS[vnode]!, missing: [] };
     });
     expect(problems.length).toBeGreaterThan(0);
@@ -87,49 +95,58 @@ describe("P2, preference lists", () => {
   });
 
   test("requires lists to report the missing replicas of a data centre without nodes", () => {
-    expect(checkLists(sound(), { x: 2, y: 1 }, listsOf(LISTS))).toHaveLength(4);
-    const told = listsOf(LISTS, [{ dc: "y", replicas: 1 }]);
-    expect(checkLists(sound(), { x: 2, y: 1 }, told)).toEqual([]);
+    expect(checkLists(createValidRing(), { x: 2, y: 1 }, createListLookup(LISTS))).toHaveLength(4);
+    const reportingMissing = createListLookup(LISTS, [{ dc: "y", replicas: 1 }]);
+    expect(checkLists(createValidRing(), { x: 2, y: 1 }, reportingMissing)).toEqual([]);
   });
 });
 
 describe("P3, movement", () => {
   const even = { tokens: [2 ** 30 - 1, 2 ** 31 - 1, 3 * 2 ** 30 - 1, 2 ** 32 - 1] };
-  const four = sound({ ...even, epoch: 1 });
-  const three = NODES.slice(0, 3);
+  const fourNodeRing = createValidRing({ ...even, epoch: 1 });
+  const threeNodes = NODES.slice(0, 3);
 
   test("holds if only the ranges of a leaving node move", () => {
-    const after = sound({ ...even, nodes: three, owners: [0, 1, 2, 0] });
-    expect(checkMovement(four, after, 0)).toEqual([]);
+    const after = createValidRing({ ...even, nodes: threeNodes, owners: [0, 1, 2, 0] });
+    expect(checkMovement(fourNodeRing, after, 0)).toEqual([]);
   });
 
   test("is violated if two other ranges move needlessly, beyond the allowed slack", () => {
-    const after = sound({ ...even, nodes: three, owners: [1, 0, 2, 0] });
-    expect(checkMovement(four, after, 0.1)).toMatchObject([{ property: "P3" }]);
-    expect(checkMovement(four, after, 0.5)).toEqual([]);
+    const after = createValidRing({ ...even, nodes: threeNodes, owners: [1, 0, 2, 0] });
+    expect(checkMovement(fourNodeRing, after, 0.1)).toMatchObject([{ property: "P3" }]);
+    expect(checkMovement(fourNodeRing, after, 0.5)).toEqual([]);
   });
 
   test("counts all movement, even if the rings have different tokens", () => {
-    const finer = sound({ tokens: [2 ** 29 - 1, ...even.tokens], owners: [1, 0, 1, 2, 3] });
-    expect(checkMovement(four, finer, 0.1249)).toHaveLength(1);
-    expect(checkMovement(four, finer, 0.125)).toEqual([]);
+    const finer = createValidRing({
+      tokens: [2 ** 29 - 1, ...even.tokens],
+      owners: [1, 0, 1, 2, 3],
+    });
+    expect(checkMovement(fourNodeRing, finer, 0.1249)).toHaveLength(1);
+    expect(checkMovement(fourNodeRing, finer, 0.125)).toEqual([]);
   });
 });
 
 describe("P4, agreement", () => {
-  const lists = listsOf(LISTS);
+  const lists = createListLookup(LISTS);
 
   test("holds for equal rings, and does not apply to different epochs", () => {
-    expect(checkAgreement(sound(), lists, sound(), lists)).toEqual([]);
-    const other = sound({ epoch: 4, owners: [3, 2, 1, 0] });
-    expect(checkAgreement(sound(), lists, other, lists)).toEqual([]);
+    expect(checkAgreement(createValidRing(), lists, createValidRing(), lists)).toEqual([]);
+    const other = createValidRing({ epoch: 4, owners: [3, 2, 1, 0] });
+    expect(checkAgreement(createValidRing(), lists, other, lists)).toEqual([]);
   });
 
   test.each<[string, JudgedRing, (vnode: number) => JudgedList]>([
-    ["different tokens", sound({ tokens: [1, 2, 3, 4] }), lists],
-    ["a different owner", sound({ owners: [0, 1, 2, 0] }), lists],
-    ["a different preference list", sound(), listsOf([["a", "d"], ...LISTS.slice(1)])],
-  ])("is violated by %s", (_, ring, listAt) => {
-    expect(checkAgreement(sound(), lists, ring, listAt)).toMatchObject([{ property: "P4" }]);
+    ["different tokens", createValidRing({ tokens: [1, 2, 3, 4] }), lists],
+    ["a different owner", createValidRing({ owners: [0, 1, 2, 0] }), lists],
+    [
+      "a different preference list",
+      createValidRing(),
+      createListLookup([["a", "d"], ...LISTS.slice(1)]),
+    ],
+  ])("is violated by %s", (_, ring, getList) => {
+    expect(checkAgreement(createValidRing(), lists, ring, getList)).toMatchObject([
+      { property: "P4" },
+    ]);
   });
 });

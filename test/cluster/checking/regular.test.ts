@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { checkRegular } from "../../../cluster/checking/regular.ts";
 import { Random } from "../../../workloads/random.ts";
-import { historyOf } from "./build.ts";
-import { generateLinearizable, plantFault } from "./generate.ts";
+import { parseCompactHistory } from "./compact-history.ts";
+import { generateLinearizableHistory, injectHistoryFault } from "./generate.ts";
 
 const TWO_DELETES = "b?delete:x c?delete:x c! a?put:x=1 a!";
 
@@ -58,14 +58,14 @@ describe("the regularity checker, with one value per key", () => {
       1,
     ],
   ])("%s", (_, text, violations) => {
-    const verdict = checkRegular(historyOf(text), { values: "one" });
+    const verdict = checkRegular(parseCompactHistory(text), { values: "one" });
     expect(verdict.violations).toHaveLength(violations);
     expect(verdict).toMatchObject({ checker: "regular", undecided: [] });
     expect(verdict.operations).toBeGreaterThan(0);
   });
 
   test("a violation names the events and the write that was missed", () => {
-    const events = historyOf("a?put:x=1 a! a?put:x=2 a! b?get:x b!=1");
+    const events = parseCompactHistory("a?put:x=1 a! a?put:x=2 a! b?get:x b!=1");
     const [violation] = checkRegular(events, { values: "one" }).violations;
     expect(violation).toEqual({
       key: "x",
@@ -78,7 +78,7 @@ describe("the regularity checker, with one value per key", () => {
 
   test("memory use is linear in the length of the history", () => {
     const text = Array.from({ length: 8000 }, (_, i) => `a?put:x=${i} a! a?get:x a!=${i}`);
-    const events = historyOf(text.join(" "));
+    const events = parseCompactHistory(text.join(" "));
     const before = process.memoryUsage().arrayBuffers;
     expect(checkRegular(events, { values: "one" }).violations).toEqual([]);
     // A set of 8,000 writes for each of the 8,000 writes and 8,000 reads would take 16 MB.
@@ -86,7 +86,7 @@ describe("the regularity checker, with one value per key", () => {
   });
 
   test("rejects a read with several values, which a register cannot return", () => {
-    const events = historyOf("a?put:x=1 a! a?put:x=2 a! a?get:x a!=1,2");
+    const events = parseCompactHistory("a?put:x=1 a! a?put:x=2 a! a?get:x a!=1,2");
     expect(() => checkRegular(events, { values: "one" })).toThrow(
       expect.objectContaining({ code: "HISTORY_MODEL", line: 6 }),
     );
@@ -96,11 +96,11 @@ describe("the regularity checker, with one value per key", () => {
     for (let seed = 1; seed <= 500; seed++) {
       const random = new Random(seed);
       const sizes = { operations: 40, processes: 5, keys: 2, withCas: seed % 2 === 0 };
-      const events = generateLinearizable(random, sizes);
+      const events = generateLinearizableHistory(random, sizes);
       const good = checkRegular(events, { values: "one" });
       expect(good.violations, `seed ${seed}`).toEqual([]);
       for (const fault of ["stale read", "read of the future"] as const) {
-        const bad = plantFault(events, fault, random);
+        const bad = injectHistoryFault(events, fault, random);
         if (bad === undefined) continue;
         const found = checkRegular(bad, { values: "one" }).violations.length;
         expect(found, `${fault}, seed ${seed}`).toBeGreaterThan(0);
@@ -141,7 +141,7 @@ describe("the regularity checker, with siblings", () => {
     ],
     ["reports a read of a deleted value", "a?put:x=1 a!>c b?delete:x<c b! a?get:x a!=1", 1],
   ])("%s", (_, text, violations) => {
-    const verdict = checkRegular(historyOf(text), { values: "siblings" });
+    const verdict = checkRegular(parseCompactHistory(text), { values: "siblings" });
     expect(verdict.violations).toHaveLength(violations);
   });
 });

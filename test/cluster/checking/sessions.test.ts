@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { checkSessions, type Guarantee } from "../../../cluster/checking/sessions.ts";
-import { historyOf } from "./build.ts";
+import { parseCompactHistory } from "./compact-history.ts";
 
-function broken(text: string): Partial<Record<Guarantee, number>> {
-  const { guarantees } = checkSessions(historyOf(text));
+function countViolations(text: string): Partial<Record<Guarantee, number>> {
+  const { guarantees } = checkSessions(parseCompactHistory(text));
   const entries = Object.entries(guarantees).filter(([, { violated }]) => violated > 0);
   return Object.fromEntries(entries.map(([name, { violated }]) => [name, violated]));
 }
@@ -39,7 +39,7 @@ describe("the read-your-writes guarantee", () => {
       { "read-your-writes": 1 },
     ],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
@@ -71,67 +71,73 @@ describe("the monotonic reads guarantee", () => {
       { "monotonic-reads": 2 },
     ],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
 describe("the monotonic writes guarantee", () => {
-  const stale = "z?put:x=0 z! a?get:x a!=0>c a?put:x=1 a! a?put:x=2<c a!";
+  const twoWrites = "z?put:x=0 z! a?get:x a!=0>c a?put:x=1 a! a?put:x=2<c a!";
   test.each([
-    ["holds if a read returns both writes", `${stale} b?get:x b!=1,2`, {}],
+    ["holds if a read returns both writes", `${twoWrites} b?get:x b!=1,2`, {}],
     [
       "is violated if a read returns only the second write",
-      `${stale} b?get:x b!=2`,
+      `${twoWrites} b?get:x b!=2`,
       { "monotonic-writes": 1 },
     ],
-    ["holds if a read returns only the first write", `${stale} b?get:x b!=0,1`, {}],
+    ["holds if a read returns only the first write", `${twoWrites} b?get:x b!=0,1`, {}],
     [
       "holds if a later write overwrote both writes",
-      `${stale} b?get:x b!=1,2>d b?put:x=3<d b! c?get:x c!=3`,
+      `${twoWrites} b?get:x b!=1,2>d b?put:x=3<d b! c?get:x c!=3`,
       {},
     ],
     ["does not apply to writes without a context", "a?put:x=1 a! a?put:x=2 a! b?get:x b!=2", {}],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
 describe("the writes-follow-reads guarantee", () => {
-  const two = "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1>d";
+  const staleRead = "z?put:x=1 z!>c z?put:x=2<c z! a?get:x a!=1>d";
   test.each([
-    ["holds if the write carries the latest context", `${two} a?get:x a!=2>e a?put:x=3<e a!`, {}],
+    [
+      "holds if the write carries the latest context",
+      `${staleRead} a?get:x a!=2>e a?put:x=3<e a!`,
+      {},
+    ],
     [
       "is violated if the write carries an older context",
-      `${two} a?get:x a!=2>e a?put:x=3<d a!`,
+      `${staleRead} a?get:x a!=2>e a?put:x=3<d a!`,
       { "writes-follow-reads": 1 },
     ],
-    ["does not apply to writes without a context", `${two} a?get:x a!=2>e a?put:x=3 a!`, {}],
+    ["does not apply to writes without a context", `${staleRead} a?get:x a!=2>e a?put:x=3 a!`, {}],
     [
       "holds if the value read earlier has since been deleted",
       "z?put:x=1 z!>c a?get:x a!=1 z?delete:x<c z! a?get:x a!>e a?put:x=3<e a!",
       {},
     ],
   ])("%s", (_, text, expected) => {
-    expect(broken(text)).toEqual(expected);
+    expect(countViolations(text)).toEqual(expected);
   });
 });
 
 test("a session can span several processes", () => {
-  const [invoke, ok, ...rest] = historyOf("a?put:x=1 a! b?get:x b!");
+  const [invoke, ok, ...rest] = parseCompactHistory("a?put:x=1 a! b?get:x b!");
   const events = [invoke!, ok!, ...rest.map((event) => ({ ...event, session: "a" }))];
   expect(checkSessions(events).guarantees["read-your-writes"].violated).toBe(1);
 });
 
 test("only claimed guarantees cause violations, but all get a rate and an interval", () => {
-  const events = historyOf("a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1");
-  const all = checkSessions(events);
-  expect(all.violations).toHaveLength(1);
-  expect(all.violations[0]!.message).toBe(
+  const events = parseCompactHistory(
+    "a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1",
+  );
+  const allClaimed = checkSessions(events);
+  expect(allClaimed.violations).toHaveLength(1);
+  expect(allClaimed.violations[0]!.message).toBe(
     'read-your-writes: the get on line 3 by a does not reflect the put "1" (line 1) by a',
   );
-  const some = checkSessions(events, { claimed: ["monotonic-reads"] });
-  expect(some.violations).toEqual([]);
-  const { checked, violated, rate, interval } = some.guarantees["read-your-writes"];
+  const partlyClaimed = checkSessions(events, { claimed: ["monotonic-reads"] });
+  expect(partlyClaimed.violations).toEqual([]);
+  const { checked, violated, rate, interval } = partlyClaimed.guarantees["read-your-writes"];
   expect([checked, violated, rate]).toEqual([4, 1, 0.25]);
   // The Wilson score interval for 1 out of 4, computed independently of the code: (0.25 + z^2/8 -+
   // ...) / (1 + z^2/4).

@@ -4,7 +4,7 @@
 import { expect, test } from "vitest";
 import { checkRecordedHistory } from "../../../cluster/checking/linearizability.ts";
 import { parseHistory } from "../../../cluster/checking/parse-history.ts";
-import { errorOf, judge, log } from "./judge-text.ts";
+import { catchHistoryError, formatJepsenLog, isTextLinearizable } from "./history-text.ts";
 
 /** Adds three elements, the last with an unknown outcome, and invokes a final read. */
 const ADDS = [
@@ -12,7 +12,8 @@ const ADDS = [
   ...["2 :invoke :add 2", "2 :info :add 2 :timeout", "3 :invoke :read nil"],
 ];
 
-const judged = (read: string) => judge(log(...ADDS, `3 :ok :read ${read}`), "jepsen-log", "set");
+const checkFinalRead = (read: string) =>
+  isTextLinearizable(formatJepsenLog(...ADDS, `3 :ok :read ${read}`), "jepsen-log", "set");
 
 test.each([
   ["#{0 1}", true],
@@ -20,12 +21,12 @@ test.each([
   ["#{0}", false],
   ["#{0 1 5}", false],
   ["nil", false],
-])("after a final read of %s, linearizable is %s", (read, isRight) => {
-  expect(judged(read)).toBe(isRight);
+])("after a final read of %s, linearizable is %s", (read, isLinearizable) => {
+  expect(checkFinalRead(read)).toBe(isLinearizable);
 });
 
 test("a violation names the lost element and the lines of its operations", () => {
-  const history = parseHistory(log(...ADDS, "3 :ok :read #{0}"), "jepsen-log");
+  const history = parseHistory(formatJepsenLog(...ADDS, "3 :ok :read #{0}"), "jepsen-log");
   const { violations } = checkRecordedHistory(history, { model: "set" });
   expect(violations).toEqual([
     {
@@ -40,30 +41,31 @@ test("a violation names the lost element and the lines of its operations", () =>
 });
 
 test("checks set histories in edn and JSON", () => {
-  const edn = (read: string) =>
+  const formatEdn = (read: string) =>
     `{:process 0 :type :invoke :f :add :value 7}{:process 0 :type :ok :f :add :value 7}
      {:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value ${read}}`;
-  expect(judge(edn("#{7}"), "edn", "set")).toBe(true);
-  expect(judge(edn("#{}"), "edn", "set")).toBe(false);
-  const json = (read: readonly number[]) =>
+  expect(isTextLinearizable(formatEdn("#{7}"), "edn", "set")).toBe(true);
+  expect(isTextLinearizable(formatEdn("#{}"), "edn", "set")).toBe(false);
+  const formatJson = (read: readonly number[]) =>
     JSON.stringify([
       { process: 0, type: "invoke", f: "add", value: 7 },
       { process: 0, type: "ok", f: "add", value: 7 },
       { process: 0, type: "invoke", f: "read", value: null },
       { process: 0, type: "ok", f: "read", value: read },
     ]);
-  expect(judge(json([7]), "jsonl", "set")).toBe(true);
-  expect(judge(json([]), "jsonl", "set")).toBe(false);
+  expect(isTextLinearizable(formatJson([7]), "jsonl", "set")).toBe(true);
+  expect(isTextLinearizable(formatJson([]), "jsonl", "set")).toBe(false);
 });
 
 test("rejects histories that are not valid for the set model", () => {
-  const of = (...lines: string[]) => errorOf(log(...lines), "jepsen-log", "set");
-  const twice = of("0 :invoke :add 1", "0 :ok :add 1", "0 :invoke :add 1");
+  const catchSetError = (...lines: string[]) =>
+    catchHistoryError(formatJepsenLog(...lines), "jepsen-log", "set");
+  const twice = catchSetError("0 :invoke :add 1", "0 :ok :add 1", "0 :invoke :add 1");
   expect(twice).toMatchObject({ code: "HISTORY_VALUE", line: 3 });
-  expect(of("0 :invoke :read nil", "0 :ok :read 5")).toMatchObject({
+  expect(catchSetError("0 :invoke :read nil", "0 :ok :read 5")).toMatchObject({
     code: "HISTORY_VALUE",
     line: 2,
   });
-  expect(of("0 :invoke :write 1")).toMatchObject({ code: "HISTORY_MODEL" });
-  expect(of("0 :invoke :add [1 2]")).toMatchObject({ code: "HISTORY_VALUE" });
+  expect(catchSetError("0 :invoke :write 1")).toMatchObject({ code: "HISTORY_MODEL" });
+  expect(catchSetError("0 :invoke :add [1 2]")).toMatchObject({ code: "HISTORY_VALUE" });
 });

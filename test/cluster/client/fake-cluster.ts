@@ -22,32 +22,32 @@ import {
 import { Random } from "../../../workloads/random.ts";
 
 export const KV = createKeyspace({ name: "kv", replicas: { dc1: 3 } });
-const kept = Promise.resolve();
+const resolved = Promise.resolve();
 const utf8 = new TextEncoder();
 
-export const bytes = (text: string): Uint8Array => utf8.encode(text);
+export const encodeUtf8 = (text: string): Uint8Array => utf8.encode(text);
 
 /**
  * Returns an object that receives the promise's value or error, so that a test can check whether
  * the promise has settled.
  */
-export function ended<T>(promise: Promise<T>): { value?: T; error?: ClusterError } {
-  const end: { value?: T; error?: ClusterError } = {};
+export function trackPromise<T>(promise: Promise<T>): { value?: T; error?: ClusterError } {
+  const outcome: { value?: T; error?: ClusterError } = {};
   promise.then(
     (value) => {
-      end.value = value;
+      outcome.value = value;
     },
     (error) => {
-      end.error = error;
+      outcome.error = error;
     },
   );
-  return end;
+  return outcome;
 }
 
 /** Rings are cached, because planning one is slow. */
 const rings = new Map<string, Ring>();
 
-export function ringOf(nodes: readonly Partial<RingNode>[], keyspace: Keyspace = KV): Ring {
+export function planTestRing(nodes: readonly Partial<RingNode>[], keyspace: Keyspace = KV): Ring {
   const full = nodes.map(({ id, dc = "dc1", rack = id }) => {
     return { id: id!, dc, rack: rack!, capacity: 1 };
   });
@@ -62,29 +62,29 @@ export function ringOf(nodes: readonly Partial<RingNode>[], keyspace: Keyspace =
 }
 
 /** A request that a node received, with methods to respond to it. */
-export interface Asked {
+export interface ReceivedRequest {
   readonly node: NodeId;
   readonly message: ClientMessage;
   /**
    * Responds as that node. Omitted fields default to those of a successful request that found no
    * value.
    */
-  answer(parts?: Partial<AnswerMessage>): void;
-  answerMany(parts?: Partial<ManyAnswerMessage>): void;
-  raw(datagram: Uint8Array): void;
+  respond(fields?: Partial<AnswerMessage>): void;
+  respondMany(fields?: Partial<ManyAnswerMessage>): void;
+  sendRaw(datagram: Uint8Array): void;
 }
 
 export class FakeCluster {
   readonly ring: Ring;
   readonly client: ClusterClient;
   /** All requests that reached a node, in order. */
-  readonly asked: Asked[] = [];
+  readonly asked: ReceivedRequest[] = [];
   /** The nodes that received a request for the ring, in order. */
-  readonly ringAsked: NodeId[] = [];
+  readonly ringRequests: NodeId[] = [];
   /**
    * The ownership that each node returns for such a request. Nodes without an entry do not respond.
    */
-  readonly told = new Map<NodeId, Ownership>();
+  readonly ownershipByNode = new Map<NodeId, Ownership>();
   nowMs = 1000;
   readonly #network: LocalNetwork;
   #timers: { readonly atMs: number; readonly callback: () => void }[] = [];
@@ -94,18 +94,18 @@ export class FakeCluster {
     options: Partial<ClientOptions> = {},
     seed = 1,
   ) {
-    const microtask = (callback: () => void): void => void kept.then(callback);
+    const microtask = (callback: () => void): void => void resolved.then(callback);
     this.#network = new LocalNetwork({ microtask, nextTurn: microtask });
-    this.ring = options.ring ?? ringOf(nodes, options.keyspaces?.[0]);
+    this.ring = options.ring ?? planTestRing(nodes, options.keyspaces?.[0]);
     for (const { id } of this.ring.nodes) this.#addNode(id);
-    this.client = new ClusterClient(this.runtimeOf("client", seed), {
+    this.client = new ClusterClient(this.createRuntime("client", seed), {
       ring: this.ring,
       keyspaces: [KV],
       ...options,
     });
   }
 
-  runtimeOf(nodeId: NodeId, seed: number): ClientRuntime {
+  createRuntime(nodeId: NodeId, seed: number): ClientRuntime {
     return {
       nodeId,
       clock: { nowMs: () => this.nowMs, wallMs: () => this.nowMs },
@@ -114,7 +114,7 @@ export class FakeCluster {
           const timer = { atMs: this.nowMs + delayMs, callback };
           this.#timers.push(timer);
           return () => {
-            this.#timers = this.#timers.filter((each) => each !== timer);
+            this.#timers = this.#timers.filter((other) => other !== timer);
           };
         },
       },
@@ -129,7 +129,7 @@ export class FakeCluster {
 
   /** Runs pending microtasks without advancing the clock. */
   async settle(): Promise<void> {
-    for (let i = 0; i < 20; i++) await kept;
+    for (let i = 0; i < 20; i++) await resolved;
   }
 
   /** Advances the clock, and fires the timers that become due, in order. */
@@ -139,7 +139,7 @@ export class FakeCluster {
     for (;;) {
       const next = this.#timers.toSorted((a, b) => a.atMs - b.atMs)[0];
       if (next === undefined || next.atMs > untilMs) break;
-      this.#timers = this.#timers.filter((each) => each !== next);
+      this.#timers = this.#timers.filter((other) => other !== next);
       this.nowMs = Math.max(this.nowMs, next.atMs);
       next.callback();
       await this.settle();
@@ -150,10 +150,10 @@ export class FakeCluster {
   #addNode(node: NodeId): void {
     const network: NodeNetwork = this.#network.networkOf(node);
     network.onDatagram((from, datagram) => {
-      const said = decodeMessage(datagram);
-      if (said.kind === Kind.plan) {
-        this.ringAsked.push(node);
-        const ownership = this.told.get(node);
+      const received = decodeMessage(datagram);
+      if (received.kind === Kind.plan) {
+        this.ringRequests.push(node);
+        const ownership = this.ownershipByNode.get(node);
         if (ownership === undefined) return;
         const { cluster, founding } = ownership;
         const text = encodeOwnership(ownership);
@@ -161,21 +161,24 @@ export class FakeCluster {
         network.send(from, encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
         return;
       }
-      const message = said as ClientMessage;
+      const message = received as ClientMessage;
       const { attempt } = message;
-      const by = { primaries: [node], fallbacks: [], dcs: ["dc1"] };
-      const head = { attempt, error: undefined, answeredBy: by };
+      const replicas = { primaries: [node], fallbacks: [], dcs: ["dc1"] };
+      const head = { attempt, error: undefined, answeredBy: replicas };
       this.asked.push({
         node,
         message,
-        raw: (bytes) => network.send(from, bytes),
-        answer: (parts) => {
-          const done = { values: [], context: undefined, isSwapped: true };
-          network.send(from, encodeMessage({ kind: Kind.answer, ...head, ...done, ...parts }));
+        sendRaw: (encodeUtf8) => network.send(from, encodeUtf8),
+        respond: (fields) => {
+          const defaults = { values: [], context: undefined, isSwapped: true };
+          network.send(from, encodeMessage({ kind: Kind.answer, ...head, ...defaults, ...fields }));
         },
-        answerMany: (parts) => {
-          const done = { entries: [], next: undefined };
-          network.send(from, encodeMessage({ kind: Kind.manyAnswer, ...head, ...done, ...parts }));
+        respondMany: (fields) => {
+          const defaults = { entries: [], next: undefined };
+          network.send(
+            from,
+            encodeMessage({ kind: Kind.manyAnswer, ...head, ...defaults, ...fields }),
+          );
         },
       });
     });

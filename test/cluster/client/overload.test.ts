@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";
 import { LoadLimit } from "../../../cluster/replication/request-table.ts";
-import { type Asked, bytes, FakeCluster } from "./fake-cluster.ts";
+import { encodeUtf8, FakeCluster, type ReceivedRequest } from "./fake-cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
 /**
@@ -11,17 +11,17 @@ const NODES = ["n1", "n2", "n3"];
  * all earlier work.
  */
 const READ_MS = 0.2;
-const TURNS = 3;
-const TURN_MS = 0.6;
-const CAPACITY = (NODES.length * 1000) / (READ_MS + TURNS * TURN_MS);
+const STEPS = 3;
+const STEP_MS = 0.6;
+const CAPACITY_PER_SECOND = (NODES.length * 1000) / (READ_MS + STEPS * STEP_MS);
 
 const TIMEOUT_MS = 5000;
 
 interface Task {
-  readonly asked: Asked;
+  readonly asked: ReceivedRequest;
   readonly sinceMs: number;
   /** The number of steps that remain before the response, including the initial read. */
-  readonly turns: number;
+  readonly stepsLeft: number;
 }
 
 /** Models a node as one event loop with the load limit of a real node. */
@@ -29,36 +29,36 @@ class BusyNode {
   readonly limit = new LoadLimit(4096);
   #tasks: Task[] = [];
   #head = 0;
-  #freeMs = 0;
+  #busyUntilMs = 0;
 
-  take(asked: Asked, nowMs: number): void {
-    this.#tasks.push({ asked, sinceMs: nowMs, turns: TURNS + 1 });
+  enqueue(request: ReceivedRequest, nowMs: number): void {
+    this.#tasks.push({ asked: request, sinceMs: nowMs, stepsLeft: STEPS + 1 });
   }
 
   run(nowMs: number): void {
-    this.#freeMs = Math.max(this.#freeMs, nowMs - 1);
-    while (this.#head < this.#tasks.length && this.#freeMs < nowMs) {
-      const { asked, sinceMs, turns } = this.#tasks[this.#head++]!;
-      const isNew = turns > TURNS;
-      this.#freeMs += isNew ? READ_MS : TURN_MS;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs - 1);
+    while (this.#head < this.#tasks.length && this.#busyUntilMs < nowMs) {
+      const { asked, sinceMs, stepsLeft } = this.#tasks[this.#head++]!;
+      const isNew = stepsLeft > STEPS;
+      this.#busyUntilMs += isNew ? READ_MS : STEP_MS;
       if (isNew) {
         this.limit.recordQueueDelay(nowMs - sinceMs, nowMs);
         if (!this.limit.tryEnter()) {
-          asked.answer({ error: { code: "CLUSTER_OVERLOADED", text: "busy", fate: "not-done" } });
+          asked.respond({ error: { code: "CLUSTER_OVERLOADED", text: "busy", fate: "not-done" } });
           continue;
         }
       }
-      if (turns > 1) this.#tasks.push({ asked, sinceMs, turns: turns - 1 });
+      if (stepsLeft > 1) this.#tasks.push({ asked, sinceMs, stepsLeft: stepsLeft - 1 });
       else {
         this.limit.leave();
-        asked.answer();
+        asked.respond();
       }
     }
   }
 }
 
 /** Counts the outcomes of the requests that completed in one second. */
-class Count {
+class OutcomeCounts {
   done = 0;
   refused = 0;
   other = 0;
@@ -68,47 +68,52 @@ class Count {
 test("nodes keep their throughput under a tenfold overload, and recover afterwards", async () => {
   const cluster = new FakeCluster(undefined, { timeoutMs: TIMEOUT_MS });
   const nodes = new Map(NODES.map((id) => [id, new BusyNode()]));
-  let count = new Count();
-  let read = 0;
+  let counts = new OutcomeCounts();
+  let deliveredCount = 0;
   let asked = 0;
-  const ask = (): void => {
+  const sendRequest = (): void => {
     const sinceMs = cluster.nowMs;
-    cluster.client.get("kv", bytes(`k${asked++}`)).then(
-      () => count.done++,
+    cluster.client.get("kv", encodeUtf8(`k${asked++}`)).then(
+      () => counts.done++,
       ({ code }: ClusterError) => {
-        if (code !== "CLUSTER_OVERLOADED") count.other++;
+        if (code !== "CLUSTER_OVERLOADED") counts.other++;
         else {
-          count.refused++;
-          count.slowestRefusalMs = Math.max(count.slowestRefusalMs, cluster.nowMs - sinceMs);
+          counts.refused++;
+          counts.slowestRefusalMs = Math.max(counts.slowestRefusalMs, cluster.nowMs - sinceMs);
         }
       },
     );
   };
-  const second = async (requests: number): Promise<Count> => {
-    count = new Count();
+  const runOneSecond = async (requests: number): Promise<OutcomeCounts> => {
+    counts = new OutcomeCounts();
     for (let ms = 0; ms < 1000; ms++) {
-      for (let i = 0; i < requests / 1000; i++) ask();
+      for (let i = 0; i < requests / 1000; i++) sendRequest();
       await cluster.advance(1);
-      for (; read < cluster.asked.length; read++) {
-        nodes.get(cluster.asked[read]!.node)!.take(cluster.asked[read]!, cluster.nowMs);
+      for (; deliveredCount < cluster.asked.length; deliveredCount++) {
+        nodes
+          .get(cluster.asked[deliveredCount]!.node)!
+          .enqueue(cluster.asked[deliveredCount]!, cluster.nowMs);
       }
       for (const node of nodes.values()) node.run(cluster.nowMs);
     }
-    return count;
+    return counts;
   };
-  for (let i = 0; i < 2; i++) await second(10 * CAPACITY);
-  const busy = [await second(10 * CAPACITY), await second(10 * CAPACITY)];
-  const done = busy.reduce((sum, each) => sum + each.done, 0);
-  expect(done).toBeGreaterThan(busy.length * 0.8 * CAPACITY);
+  for (let i = 0; i < 2; i++) await runOneSecond(10 * CAPACITY_PER_SECOND);
+  const busy = [
+    await runOneSecond(10 * CAPACITY_PER_SECOND),
+    await runOneSecond(10 * CAPACITY_PER_SECOND),
+  ];
+  const done = busy.reduce((sum, outcomes) => sum + outcomes.done, 0);
+  expect(done).toBeGreaterThan(busy.length * 0.8 * CAPACITY_PER_SECOND);
   for (const { refused, other, slowestRefusalMs } of busy) {
-    expect(refused).toBeGreaterThan(8 * CAPACITY);
+    expect(refused).toBeGreaterThan(8 * CAPACITY_PER_SECOND);
     expect(other).toBe(0);
     expect(slowestRefusalMs).toBeLessThan(TIMEOUT_MS * 0.6);
   }
   // The client sheds most of the excess load before it reaches the nodes.
   const shed = [...nodes.values()].reduce((sum, { limit }) => sum + limit.refused, 0);
-  expect(shed).toBeLessThan(CAPACITY);
-  for (let i = 0; i < 4; i++) await second(CAPACITY / 2);
-  const calm = await second(CAPACITY / 2);
-  expect(calm).toMatchObject({ refused: 0, other: 0 });
+  expect(shed).toBeLessThan(CAPACITY_PER_SECOND);
+  for (let i = 0; i < 4; i++) await runOneSecond(CAPACITY_PER_SECOND / 2);
+  const recovered = await runOneSecond(CAPACITY_PER_SECOND / 2);
+  expect(recovered).toMatchObject({ refused: 0, other: 0 });
 });

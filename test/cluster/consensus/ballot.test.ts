@@ -10,7 +10,7 @@ import { decodeAs, encodeAs } from "../../../cluster/wire/description.ts";
 import { Random } from "../../../workloads/random.ts";
 
 /** Ballots in ascending order. */
-const ORDER = [
+const ASCENDING_BALLOTS = [
   NO_BALLOT,
   new Ballot(1, "a", 5, 0),
   new Ballot(1, "a", 5, 1),
@@ -23,21 +23,24 @@ const ORDER = [
 
 describe("ballots", () => {
   test("are ordered by counter, node, attempt and step", () => {
-    for (const [i, a] of ORDER.entries()) {
-      for (const [j, b] of ORDER.entries()) {
+    for (const [i, a] of ASCENDING_BALLOTS.entries()) {
+      for (const [j, b] of ASCENDING_BALLOTS.entries()) {
         expect(Math.sign(compareBallots(a, b)), `${i} and ${j}`).toBe(Math.sign(i - j));
       }
     }
   });
 
   test("survive encoding and decoding", () => {
-    for (const it of ORDER) expect(decodeAs(ballot, encodeAs(ballot, it))).toEqual(it);
+    for (const original of ASCENDING_BALLOTS)
+      expect(decodeAs(ballot, encodeAs(ballot, original))).toEqual(original);
   });
 
   test("are rejected when decoded if their counter exceeds 2^52", () => {
-    const bytesOf = (counter: number) => encodeAs(ballot, new Ballot(counter, "a", 1, 0));
-    expect(decodeAs(ballot, bytesOf(2 ** 52)).counter).toBe(2 ** 52);
-    expect(() => decodeAs(ballot, bytesOf(2 ** 52 + 1))).toThrow("the ballot counter exceeds 2^52");
+    const encodeWithCounter = (counter: number) => encodeAs(ballot, new Ballot(counter, "a", 1, 0));
+    expect(decodeAs(ballot, encodeWithCounter(2 ** 52)).counter).toBe(2 ** 52);
+    expect(() => decodeAs(ballot, encodeWithCounter(2 ** 52 + 1))).toThrow(
+      "the ballot counter exceeds 2^52",
+    );
   });
 
   test("of a node are unique, even across restarts", () => {
@@ -45,10 +48,10 @@ describe("ballots", () => {
     for (let run = 0; run < 50; run++) {
       const source = new BallotSource("a", new Random(run));
       for (let i = 0; i < 20; i++) {
-        const own = source.createAbove(3);
-        expect(own).toMatchObject({ counter: 4, node: "a", step: 0 });
-        expect(compareBallots(own.nextStep(), own)).toBeGreaterThan(0);
-        seen.add(JSON.stringify(own));
+        const created = source.createAbove(3);
+        expect(created).toMatchObject({ counter: 4, node: "a", step: 0 });
+        expect(compareBallots(created.nextStep(), created)).toBeGreaterThan(0);
+        seen.add(JSON.stringify(created));
       }
     }
     expect(seen.size).toBe(1000);

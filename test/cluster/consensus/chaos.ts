@@ -16,7 +16,7 @@ import { PlanChange } from "./plan-change.ts";
 import { RegisterProcess } from "./register-process.ts";
 import { startSessions } from "./sessions.ts";
 
-const KINDS: readonly SimulatedFault["kind"][] = [
+const FAULT_KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "one-way", "clog", "slow-node", "slow-disk"] as const),
   ...(["kill", "kill-in-write", "power-loss", "blackout", "clock-jump"] as const),
 ];
@@ -25,7 +25,7 @@ const KEYS = Array.from({ length: 10 }, (_, i) => `k${i}`);
  * The time from the end of the faults until the clients' final reads (RECOVERY_MS), and until the
  * end of the run (QUIET_MS).
  */
-const CALM_MS = 4000;
+const RECOVERY_MS = 4000;
 const QUIET_MS = 9000;
 
 export interface ChaosResult {
@@ -49,20 +49,20 @@ export interface ChaosOptions {
   readonly changesPlan?: boolean;
 }
 
-export async function runChaos(
+export async function runRegisterChaos(
   seed: number,
   chaosMs: number,
   { planted, changesPlan = false }: ChaosOptions = {},
 ): Promise<ChaosResult> {
   const random = new Random(seed);
-  const shape = random.split("shape");
-  const count = changesPlan ? 5 : 3 + shape.nextBelow(3);
-  const voters = !changesPlan && count === 5 && shape.nextBelow(2) === 0 ? 5 : 3;
-  const plan = drawNodes(shape, count);
-  const nodes = plan.map(({ id }) => id);
-  const modules = await loadEngines(plan);
+  const configRandom = random.split("shape");
+  const count = changesPlan ? 5 : 3 + configRandom.nextBelow(3);
+  const voters = !changesPlan && count === 5 && configRandom.nextBelow(2) === 0 ? 5 : 3;
+  const nodeSpecs = drawNodes(configRandom, count);
+  const nodes = nodeSpecs.map(({ id }) => id);
+  const modules = await loadEngines(nodeSpecs);
   const faults = drawChaos(random.split("faults"), nodes, voters, chaosMs);
-  const isWalking = shape.nextBelow(4) > 0 || changesPlan;
+  const hasRecoveryWalk = configRandom.nextBelow(4) > 0 || changesPlan;
   const change = changesPlan ? new PlanChange(nodes, random.split("plan")) : undefined;
   const processes = new Map<NodeId, RegisterProcess>();
   const world = new World({
@@ -73,8 +73,9 @@ export async function runChaos(
     boot: (runtime, watch) => {
       const process = new RegisterProcess(runtime, {
         module: modules.get(runtime.nodeId)!,
-        votersOf: (node, key) => change?.votersOf(node) ?? { voters: rotate(nodes, key, voters) },
-        listed: isWalking ? KEYS : undefined,
+        getVoters: (node, key) =>
+          change?.getVoters(node) ?? { voters: pickVoters(nodes, key, voters) },
+        listed: hasRecoveryWalk ? KEYS : undefined,
         voters,
         watch,
       });
@@ -83,20 +84,23 @@ export async function runChaos(
     },
   });
   const options = {
-    sessions: 3 + shape.nextBelow(4),
-    keys: KEYS.slice(0, 1 + shape.nextBelow(KEYS.length)),
-    pauseMaxMs: 20 + shape.nextBelow(150),
-    attemptMs: [5, 100, 350][shape.nextBelow(3)]!,
-    idlesAtMs: chaosMs + 300,
-    closesAtMs: chaosMs + CALM_MS,
+    sessions: 3 + configRandom.nextBelow(4),
+    keys: KEYS.slice(0, 1 + configRandom.nextBelow(KEYS.length)),
+    pauseMaxMs: 20 + configRandom.nextBelow(150),
+    attemptMs: [5, 100, 350][configRandom.nextBelow(3)]!,
+    idleAtMs: chaosMs + 300,
+    closesAtMs: chaosMs + RECOVERY_MS,
   };
   change?.start(world, processes);
   const history = startSessions(world, nodes, options, random.split("clients"));
   await world.run(chaosMs, QUIET_MS);
-  const order = checkLinearizability(history, { model: "cas-register", statesMax: 2_000_000 });
+  const linearizability = checkLinearizability(history, {
+    model: "cas-register",
+    statesMax: 2_000_000,
+  });
   const verdicts = [
-    order,
-    checkRequestLiveness(history, chaosMs + CALM_MS),
+    linearizability,
+    checkRequestLiveness(history, chaosMs + RECOVERY_MS),
     checkProcessErrors(world),
   ];
   const violations = verdicts.flatMap(({ checker, violations, undecided }) => [
@@ -117,7 +121,7 @@ export async function runChaos(
 /**
  * Returns the given number of consecutive nodes, starting at the index given by the key's number.
  */
-function rotate(nodes: readonly NodeId[], key: string, voters: number): NodeId[] {
+function pickVoters(nodes: readonly NodeId[], key: string, voters: number): NodeId[] {
   const first = Number(key.slice(1));
   return Array.from({ length: voters }, (_, i) => nodes[(first + i) % nodes.length]!);
 }
@@ -133,16 +137,17 @@ function drawChaos(
   chaosMs: number,
 ): SimulatedFault[] {
   const everyMs = 300 + random.nextBelow(1500);
-  const settings = { nodes, chaosMs, kinds: KINDS, deadMax: nodes.length, everyMs };
+  const settings = { nodes, chaosMs, kinds: FAULT_KINDS, deadMax: nodes.length, everyMs };
   const faults = drawFaults(random, settings);
-  const losers = nodes.slice(0, random.nextBelow((voters + 1) / 2));
-  for (const node of losers) {
+  const diskLossNodes = nodes.slice(0, random.nextBelow((voters + 1) / 2));
+  for (const node of diskLossNodes) {
     const losses = 1 + random.nextBelow(2);
     for (let i = 0; i < losses; i++) {
       const atMs = Math.floor((chaosMs * (i + 0.2 + random.nextDouble() / 2)) / (losses + 1));
       const forMs = 20 + random.nextBelow(1500);
       faults.push({ kind: "disk-loss", atMs, forMs, node });
-      if (random.nextBelow(2) === 0) faults.push(...drawSwing(random, nodes, node, atMs + forMs));
+      if (random.nextBelow(2) === 0)
+        faults.push(...drawPartitionsAroundLoss(random, nodes, node, atMs + forMs));
     }
   }
   return faults.sort((a, b) => a.atMs - b.atMs);
@@ -153,19 +158,19 @@ function drawChaos(
  * is cut off soon after the replacement disk has registered with its peers. If the replacement disk
  * wrongly voted on lost keys, it would then form a majority with the node that missed the writes.
  */
-function drawSwing(
+function drawPartitionsAroundLoss(
   random: RandomStream,
   nodes: readonly NodeId[],
-  loser: NodeId,
-  backMs: number,
+  diskLossNode: NodeId,
+  restartMs: number,
 ): SimulatedFault[] {
-  const others = nodes.filter((node) => node !== loser);
+  const others = nodes.filter((node) => node !== diskLossNode);
   const first = others[random.nextBelow(others.length)]!;
   const second = others[random.nextBelow(others.length)]!;
-  const atMs = Math.max(1, backMs - 2500);
-  const againMs = backMs + 50 + random.nextBelow(400);
+  const atMs = Math.max(1, restartMs - 2500);
+  const secondPartitionMs = restartMs + 50 + random.nextBelow(400);
   return [
-    { kind: "partition", atMs, forMs: backMs - atMs, group: [first] },
-    { kind: "partition", atMs: againMs, forMs: 1500, group: [second] },
+    { kind: "partition", atMs, forMs: restartMs - atMs, group: [first] },
+    { kind: "partition", atMs: secondPartitionMs, forMs: 1500, group: [second] },
   ];
 }

@@ -7,7 +7,7 @@ const NODES = ["n1", "n2", "n3"];
 const KEYS = Array.from({ length: 20 }, (_, i) => `k${i}`);
 const seed = 3;
 
-async function fill(cluster: SmallCluster, value: string, keys = KEYS): Promise<void> {
+async function writeKeys(cluster: SmallCluster, value: string, keys = KEYS): Promise<void> {
   for (const key of keys) expect(await cluster.put("n1", key, `${value}-${key}`)).toBe("done");
 }
 
@@ -16,14 +16,14 @@ describe("after a disk loss", () => {
     // More keys than fit in one page of a key listing.
     const keys = Array.from({ length: 150 }, (_, i) => `k${i}`);
     const world = await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      await fill(cluster, "a", keys);
+      await writeKeys(cluster, "a", keys);
       for (const node of [...NODES, ...NODES]) {
-        cluster.machine(node).loseDisk();
+        cluster.getMachine(node).loseDisk();
         await cluster.sleep(100);
         await cluster.restart(node);
-        await cluster.until(
+        await cluster.waitUntil(
           `${node} has recovered all keys`,
-          () => cluster.registers(node).isComplete,
+          () => cluster.getRegisters(node).isComplete,
         );
       }
       for (const key of keys) expect(await cluster.get("n2", key)).toBe(`a-${key}`);
@@ -32,18 +32,18 @@ describe("after a disk loss", () => {
   });
 
   test("the new disk forms no majority with a voter that missed the write", async () => {
-    const options = { seed, nodes: NODES, hasPeers: false };
+    const options = { seed, nodes: NODES, hasRecoveryWalk: false };
     const script = async (cluster: SmallCluster): Promise<void> => {
-      await fill(cluster, "a");
-      cluster.machine("n3").kill();
-      await fill(cluster, "b");
-      cluster.machine("n1").loseDisk();
+      await writeKeys(cluster, "a");
+      cluster.getMachine("n3").kill();
+      await writeKeys(cluster, "b");
+      cluster.getMachine("n1").loseDisk();
       await cluster.sleep(10);
       await cluster.restart("n3");
       await cluster.restart("n1");
       // n1 registers its new disk with both peers, and recovers k0 because of this read.
       expect(await cluster.get("n1", "k0")).toBe("b-k0");
-      cluster.machine("n2").kill();
+      cluster.getMachine("n2").kill();
       // n2 is now down, and it is the only node that has the last writes of the other keys.
       for (const key of KEYS.slice(1, 4)) {
         expect(await cluster.get("n3", key)).toBe("CLUSTER_TIMEOUT not-done");
@@ -53,26 +53,30 @@ describe("after a disk loss", () => {
       for (const key of KEYS) expect(await cluster.get("n3", key)).toBe(`b-${key}`);
     };
     await SmallCluster.run(options, script);
-    const planted = SmallCluster.run({ ...options, planted: "consensus-amnesia-votes" }, script);
-    await expect(planted).rejects.toThrow("a-k1");
+    const runWithBug = SmallCluster.run({ ...options, planted: "consensus-amnesia-votes" }, script);
+    await expect(runWithBug).rejects.toThrow("a-k1");
   });
 
   test("the new disk stays incomplete while a listed key cannot be recovered", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      await fill(cluster, "a");
-      cluster.machine("n3").kill();
+      await writeKeys(cluster, "a");
+      cluster.getMachine("n3").kill();
       expect(await cluster.put("n1", "k0", "b")).toBe("done");
       expect(await cluster.put("n1", "only", "c")).toBe("done");
-      cluster.machine("n1").loseDisk();
+      cluster.getMachine("n1").loseDisk();
       await cluster.sleep(10);
       await cluster.restart("n3");
       await cluster.restart("n1");
-      const knownTo = () => cluster.world.probes.marks()["consensus disk after another"] ?? 0;
-      await cluster.until("both peers have registered the new disk of n1", () => knownTo() === 2);
+      const countRegistrations = () =>
+        cluster.world.probes.marks()["consensus disk after another"] ?? 0;
+      await cluster.waitUntil(
+        "both peers have registered the new disk of n1",
+        () => countRegistrations() === 2,
+      );
       // n2 lists its keys, but n1 also needs n3 to recover them.
-      cluster.machine("n3").kill();
+      cluster.getMachine("n3").kill();
       await cluster.sleep(4000);
-      cluster.machine("n2").kill();
+      cluster.getMachine("n2").kill();
       // n2's key listing remains valid until n1 requests a new listing.
       await cluster.sleep(4000);
       await cluster.restart("n3");
@@ -80,8 +84,11 @@ describe("after a disk loss", () => {
       expect(await cluster.get("n3", "only")).toBe("CLUSTER_TIMEOUT not-done");
       expect(await cluster.get("n3", "k0")).toBe("CLUSTER_TIMEOUT not-done");
       await cluster.restart("n2");
-      await cluster.until("n1 has recovered all keys", () => cluster.registers("n1").isComplete);
-      cluster.machine("n2").kill();
+      await cluster.waitUntil(
+        "n1 has recovered all keys",
+        () => cluster.getRegisters("n1").isComplete,
+      );
+      cluster.getMachine("n2").kill();
       expect(await cluster.get("n3", "only")).toBe("c");
       expect(await cluster.get("n3", "k0")).toBe("b");
     });
@@ -89,29 +96,32 @@ describe("after a disk loss", () => {
 
   test("of a majority, keys become unavailable and never read as empty", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      await fill(cluster, "a");
-      for (const node of ["n1", "n2"]) cluster.machine(node).loseDisk();
+      await writeKeys(cluster, "a");
+      for (const node of ["n1", "n2"]) cluster.getMachine(node).loseDisk();
       await cluster.sleep(10);
       for (const node of ["n1", "n2"]) await cluster.restart(node);
       for (const node of NODES) {
         expect(await cluster.get(node, "k1")).toBe("CLUSTER_TIMEOUT not-done");
         expect(await cluster.put(node, "k1", "b")).toBe("CLUSTER_TIMEOUT not-done");
       }
-      expect(cluster.registers("n1").isComplete).toBe(false);
+      expect(cluster.getRegisters("n1").isComplete).toBe(false);
     });
   });
 
   test("a refilled node votes on new keys without consulting other voters", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      await fill(cluster, "a");
-      cluster.machine("n1").loseDisk();
+      await writeKeys(cluster, "a");
+      cluster.getMachine("n1").loseDisk();
       await cluster.sleep(10);
       await cluster.restart("n1");
-      await cluster.until("n1 has recovered all keys", () => cluster.registers("n1").isComplete);
-      cluster.machine("n2").kill();
+      await cluster.waitUntil(
+        "n1 has recovered all keys",
+        () => cluster.getRegisters("n1").isComplete,
+      );
+      cluster.getMachine("n2").kill();
       expect(await cluster.put("n1", "new", "x")).toBe("done");
-      cluster.machine("n3").kill();
-      cluster.machine("n1").kill();
+      cluster.getMachine("n3").kill();
+      cluster.getMachine("n1").kill();
       for (const node of ["n1", "n3"]) await cluster.restart(node);
       expect(await cluster.get("n3", "new")).toBe("x");
     });
@@ -120,17 +130,17 @@ describe("after a disk loss", () => {
   test("on two of five voters at once, all keys stay available", async () => {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
     await SmallCluster.run({ seed, nodes }, async (cluster) => {
-      await fill(cluster, "a");
-      for (const node of ["n1", "n4"]) cluster.machine(node).loseDisk();
+      await writeKeys(cluster, "a");
+      for (const node of ["n1", "n4"]) cluster.getMachine(node).loseDisk();
       await cluster.sleep(10);
       for (const node of ["n1", "n4"]) await cluster.restart(node);
       for (const key of KEYS) expect(await cluster.get("n1", key)).toBe(`a-${key}`);
       await cluster.sleep(3000);
       // Neither new disk may rely on the other's key listing to cover the keys that it lost.
-      for (const node of ["n1", "n4"]) expect(cluster.registers(node).isComplete).toBe(false);
-      for (const node of ["n2", "n5"]) expect(cluster.registers(node).isComplete).toBe(true);
-      cluster.machine("n2").kill();
-      cluster.machine("n3").kill();
+      for (const node of ["n1", "n4"]) expect(cluster.getRegisters(node).isComplete).toBe(false);
+      for (const node of ["n2", "n5"]) expect(cluster.getRegisters(node).isComplete).toBe(true);
+      cluster.getMachine("n2").kill();
+      cluster.getMachine("n3").kill();
       for (const key of KEYS) expect(await cluster.get("n5", key)).toBe(`a-${key}`);
     });
   });
@@ -139,13 +149,13 @@ describe("after a disk loss", () => {
 describe("a new cluster", () => {
   test("starts voting once all nodes have been up, and then needs only a majority", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
-      for (const node of NODES) cluster.machine(node).loseDisk();
+      for (const node of NODES) cluster.getMachine(node).loseDisk();
       for (const node of ["n1", "n2"]) await cluster.restart(node);
       expect(await cluster.put("n1", "k", "a")).toBe("CLUSTER_TIMEOUT not-done");
       await cluster.restart("n3");
       expect(await cluster.put("n1", "k", "a")).toBe("done");
-      cluster.machine("n3").kill();
-      cluster.machine("n1").kill();
+      cluster.getMachine("n3").kill();
+      cluster.getMachine("n1").kill();
       await cluster.restart("n1");
       expect(await cluster.get("n1", "k")).toBe("a");
     });
@@ -155,7 +165,7 @@ describe("a new cluster", () => {
     await SmallCluster.run({ seed, nodes: ["n1"] }, async (cluster) => {
       expect(await cluster.get("n1", "k")).toBe(null);
       expect(await cluster.put("n1", "k", "a")).toBe("done");
-      cluster.machine("n1").losePower();
+      cluster.getMachine("n1").losePower();
       await cluster.restart("n1");
       expect(await cluster.get("n1", "k")).toBe("a");
       expect(await cluster.put("n1", "k", null)).toBe("done");

@@ -10,12 +10,14 @@ function countBits(mask: number): number {
   return mask.toString(2).replaceAll("0", "").length;
 }
 
-function quorumsOf(electorate: Electorate): number[] {
-  const all = 2 ** electorate.members.length;
-  return Array.from({ length: all }, (_, mask) => mask).filter((mask) => electorate.isQuorum(mask));
+function listQuorums(electorate: Electorate): number[] {
+  const maskCount = 2 ** electorate.members.length;
+  return Array.from({ length: maskCount }, (_, mask) => mask).filter((mask) =>
+    electorate.isQuorum(mask),
+  );
 }
 
-const SHAPES: readonly (readonly [voters: string[], next: string[]])[] = [
+const VOTER_GROUPS: readonly (readonly [voters: string[], next: string[]])[] = [
   ...NAMES.map((_, i) => [NAMES.slice(0, i + 1), []] as [string[], string[]]),
   [
     ["n1", "n2", "n3"],
@@ -42,54 +44,56 @@ describe("an electorate", () => {
     [6, 4],
     [7, 4],
   ])("of %i voters has quorums of at least %i", (count, majority) => {
-    const quorums = quorumsOf(new Electorate({ voters: NAMES.slice(0, count) }));
+    const quorums = listQuorums(new Electorate({ voters: NAMES.slice(0, count) }));
     expect(Math.min(...quorums.map(countBits))).toBe(majority);
     expect(quorums.every((mask) => countBits(mask) >= majority)).toBe(true);
   });
 
-  test.each(SHAPES)(
+  test.each(VOTER_GROUPS)(
     "with voters %j and next voters %j has quorums that all intersect",
     (voters, next) => {
-      const quorums = quorumsOf(new Electorate({ voters, next }));
+      const quorums = listQuorums(new Electorate({ voters, next }));
       for (const a of quorums) for (const b of quorums) expect(a & b).not.toBe(0);
     },
   );
 
-  test.each(SHAPES)(
+  test.each(VOTER_GROUPS)(
     "changing from %j to %j has joint quorums that intersect those of both groups",
     (voters, next) => {
       if (next.length === 0) return;
       const change = new Electorate({ voters, next });
       for (const group of [voters, next]) {
-        const alone = new Electorate({ voters: group });
-        for (const mask of quorumsOf(alone)) {
-          const names = alone.members.filter((_, i) => ((mask >>> i) & 1) === 1);
-          const same = names.reduce((sum, name) => sum | (1 << change.indexOf(name)), 0);
-          for (const other of quorumsOf(change)) expect(same & other).not.toBe(0);
+        const singleGroup = new Electorate({ voters: group });
+        for (const mask of listQuorums(singleGroup)) {
+          const names = singleGroup.members.filter((_, i) => ((mask >>> i) & 1) === 1);
+          const jointMask = names.reduce((sum, name) => sum | (1 << change.indexOf(name)), 0);
+          for (const other of listQuorums(change)) expect(jointMask & other).not.toBe(0);
         }
       }
     },
   );
 
-  test.each(SHAPES)(
+  test.each(VOTER_GROUPS)(
     "with voters %j and next voters %j computes intersectsQuorumsWith correctly",
     (voters, next) => {
       const electorate = new Electorate({ voters, next });
       for (const index of electorate.members.keys()) {
-        const own = 1 << index;
+        const memberBit = 1 << index;
         const groups = [voters, next].filter((group) => group.includes(electorate.members[index]!));
         // Before or after the change, the member was in quorums of each of its groups alone.
-        const withIt = groups.flatMap((group) => {
-          const masks = quorumsOf(new Electorate({ voters: group }));
-          const places = [...group].sort().map((name) => electorate.indexOf(name));
+        const quorumsWithMember = groups.flatMap((group) => {
+          const masks = listQuorums(new Electorate({ voters: group }));
+          const indexes = [...group].sort().map((name) => electorate.indexOf(name));
           return masks
-            .map((mask) => places.reduce((sum, at, i) => sum | (((mask >>> i) & 1) << at), 0))
-            .filter((mask) => (mask & own) !== 0);
+            .map((mask) => indexes.reduce((sum, bit, i) => sum | (((mask >>> i) & 1) << bit), 0))
+            .filter((mask) => (mask & memberBit) !== 0);
         });
         for (let mask = 0; mask < 2 ** electorate.members.length; mask++) {
-          const meetsAll = withIt.every((quorum) => (quorum & mask & ~own) !== 0);
-          const outlasts = electorate.intersectsQuorumsWith(mask, index);
-          expect(outlasts, `${mask} without ${index}`).toBe(meetsAll);
+          const intersectsAll = quorumsWithMember.every(
+            (quorum) => (quorum & mask & ~memberBit) !== 0,
+          );
+          const actual = electorate.intersectsQuorumsWith(mask, index);
+          expect(actual, `${mask} without ${index}`).toBe(intersectsAll);
         }
       }
     },
@@ -98,28 +102,31 @@ describe("an electorate", () => {
   test.each([1, 2, 3, 4, 5])("of %i voters has safe quorums if some are lost for good", (count) => {
     const voters = NAMES.slice(0, count);
     const majority = Math.floor(count / 2) + 1;
-    const before = quorumsOf(new Electorate({ voters }));
-    for (let left = 1; left < 2 ** count; left++) {
-      const gone = voters.filter((_, i) => ((left >>> i) & 1) === 0);
+    const originalQuorums = listQuorums(new Electorate({ voters }));
+    for (let remainingMask = 1; remainingMask < 2 ** count; remainingMask++) {
+      const gone = voters.filter((_, i) => ((remainingMask >>> i) & 1) === 0);
       const electorate = new Electorate({ voters, gone });
       // Converts a mask over the remaining members to a mask over the original voters.
-      const placed = (mask: number): number =>
+      const toOriginalMask = (mask: number): number =>
         electorate.allNodes.reduce((sum, name, i) => {
           return sum | (((mask >>> i) & 1) << voters.indexOf(name));
         }, 0);
-      const isForsaken = gone.length >= majority;
-      for (const quorum of quorumsOf(electorate)) {
-        if (isForsaken) expect(placed(quorum)).toBe(left);
-        else for (const other of before) expect(placed(quorum) & other).not.toBe(0);
+      const isMajorityLost = gone.length >= majority;
+      for (const quorum of listQuorums(electorate)) {
+        if (isMajorityLost) expect(toOriginalMask(quorum)).toBe(remainingMask);
+        else
+          for (const other of originalQuorums) expect(toOriginalMask(quorum) & other).not.toBe(0);
       }
       expect(electorate.isQuorum(2 ** electorate.members.length - 1)).toBe(true);
-      if (isForsaken) continue;
+      if (isMajorityLost) continue;
       for (const [index, name] of electorate.members.entries()) {
-        const own = 1 << voters.indexOf(name);
-        const withIt = before.filter((quorum) => (quorum & own) !== 0);
+        const memberBit = 1 << voters.indexOf(name);
+        const quorumsWithMember = originalQuorums.filter((quorum) => (quorum & memberBit) !== 0);
         for (let mask = 0; mask < 2 ** count; mask++) {
-          const meetsAll = withIt.every((quorum) => (quorum & placed(mask) & ~own) !== 0);
-          expect(electorate.intersectsQuorumsWith(mask, index)).toBe(meetsAll);
+          const intersectsAll = quorumsWithMember.every(
+            (quorum) => (quorum & toOriginalMask(mask) & ~memberBit) !== 0,
+          );
+          expect(electorate.intersectsQuorumsWith(mask, index)).toBe(intersectsAll);
         }
       }
     }
@@ -135,9 +142,9 @@ describe("an electorate", () => {
       new Electorate({ voters: ["n1", "n2"], next: ["n3"] }),
       new Electorate({ voters: ["n3"], next: ["n1", "n2"] }),
     ];
-    const plans = new Set([plan, ...others.map((it) => it.plan)]);
+    const plans = new Set([plan, ...others.map((item) => item.plan)]);
     expect(plans.size).toBe(1 + others.length);
-    for (const it of plans) expect(Number.isSafeInteger(it) && it < 2 ** 52).toBe(true);
+    for (const item of plans) expect(Number.isSafeInteger(item) && item < 2 ** 52).toBe(true);
   });
 
   test("has a different disk hash (roll) for every combination of disk ids", () => {

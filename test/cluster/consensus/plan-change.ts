@@ -13,8 +13,8 @@ import type { World } from "../../../cluster/simulation/world/world.ts";
 import type { RegisterProcess } from "./register-process.ts";
 
 const LAG_MAX_MS = 400;
-const REST_MS = 700;
-const LOOK_MS = 20;
+const PAUSE_MS = 700;
+const POLL_INTERVAL_MS = 20;
 
 export class PlanChange {
   readonly #groups: readonly [readonly NodeId[], readonly NodeId[]];
@@ -25,7 +25,7 @@ export class PlanChange {
    */
   readonly #beganMs = [0];
   /** The last stage of which each process was notified. */
-  readonly #toldStage = new WeakMap<Registers, number>();
+  readonly #notifiedStage = new WeakMap<Registers, number>();
   #world: World | undefined;
 
   constructor(nodes: readonly NodeId[], random: RandomStream) {
@@ -40,8 +40,8 @@ export class PlanChange {
   }
 
   /** Returns the voters in the node's current view. A node never returns to an earlier stage. */
-  votersOf(node: NodeId): VoterLists {
-    const epoch = this.#stageOf(node);
+  getVoters(node: NodeId): VoterLists {
+    const epoch = this.#getStage(node);
     const voters = this.#groups[Math.floor(epoch / 2) % 2]!;
     const next = this.#groups[(Math.floor(epoch / 2) + 1) % 2]!;
     return epoch % 2 === 0 ? { epoch, voters } : { epoch, voters, next };
@@ -55,12 +55,12 @@ export class PlanChange {
       for (;;) {
         const stage = this.#beganMs.length - 1;
         const ready = new Set<NodeId>();
-        const untilMs = world.nowMs + LAG_MAX_MS + REST_MS;
+        const untilMs = world.nowMs + LAG_MAX_MS + PAUSE_MS;
         while (ready.size < this.#lagMs.size || world.nowMs < untilMs) {
-          await sleep(LOOK_MS);
+          await sleep(POLL_INTERVAL_MS);
           for (const [node, { registers }] of processes) {
             if (registers === undefined || !world.machines.get(node)!.isRunning) continue;
-            if (this.#tell(node, registers) === stage) ready.add(node);
+            if (this.#notify(node, registers) === stage) ready.add(node);
           }
         }
         this.#beganMs.push(world.nowMs);
@@ -69,7 +69,7 @@ export class PlanChange {
     world.scheduler.schedule(0, () => void run());
   }
 
-  #stageOf(node: NodeId): number {
+  #getStage(node: NodeId): number {
     const nowMs = (this.#world?.nowMs ?? 0) - this.#lagMs.get(node)!;
     return Math.max(0, this.#beganMs.filter((beganMs) => beganMs <= nowMs).length - 1);
   }
@@ -78,11 +78,11 @@ export class PlanChange {
    * Notifies the node of its current stage. Returns that stage if the node has finished the stage's
    * work, and undefined otherwise.
    */
-  #tell(node: NodeId, registers: Registers): number | undefined {
-    const stage = this.#stageOf(node);
+  #notify(node: NodeId, registers: Registers): number | undefined {
+    const stage = this.#getStage(node);
     const isHandingOver = stage % 2 === 1;
-    if (this.#toldStage.get(registers) !== stage) {
-      this.#toldStage.set(registers, stage);
+    if (this.#notifiedStage.get(registers) !== stage) {
+      this.#notifiedStage.set(registers, stage);
       if (isHandingOver) registers.handOver();
       else registers.dropFormerKeys();
     }

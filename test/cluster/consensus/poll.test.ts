@@ -17,13 +17,13 @@ import type { NodeProbes, Runtime } from "../../../cluster/runtime.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const probes: NodeProbes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
-const at = (counter: number) => new Ballot(counter, "n1", counter, 1);
+const createBallot = (counter: number) => new Ballot(counter, "n1", counter, 1);
 const state = EMPTY_STATE.encode();
 
-function open(electorate = new Electorate({ voters: ["n1", "n2", "n3"] })) {
+function startPoll(electorate = new Electorate({ voters: ["n1", "n2", "n3"] })) {
   const sent: string[] = [];
   const timers: (() => void)[] = [];
-  const heard: string[] = [];
+  const events: string[] = [];
   const plan = { now: electorate };
   const runtime = {
     nodeId: "n1",
@@ -46,62 +46,67 @@ function open(electorate = new Electorate({ voters: ["n1", "n2", "n3"] })) {
     },
   });
   const listener = {
-    onResponse: () => heard.push("answer"),
-    onResend: () => heard.push("round"),
-    onPlanChange: () => heard.push("plan"),
+    onResponse: () => events.push("answer"),
+    onResend: () => events.push("round"),
+    onPlanChange: () => events.push("plan"),
   };
-  const question = { kind: "peek", key: new Uint8Array([1]), wantsState: false } as const;
-  const poll = polls.begin({ electorate, request: question }, listener);
+  const request = { kind: "peek", key: new Uint8Array([1]), wantsState: false } as const;
+  const poll = polls.begin({ electorate, request }, listener);
   poll.start();
-  return { poll, polls, sent, timers, heard, plan };
+  return { poll, polls, sent, timers, events, plan };
 }
 
-function done(poll: Poll, roll: number, accepted = NO_BALLOT, promised = accepted): VoteAnswer {
-  const shown = accepted.counter === 0 ? undefined : state;
-  return createVoteAnswer(poll, "done", { roll, promised, accepted, state: shown });
+function createVote(
+  poll: Poll,
+  roll: number,
+  accepted = NO_BALLOT,
+  promised = accepted,
+): VoteAnswer {
+  const reportedState = accepted.counter === 0 ? undefined : state;
+  return createVoteAnswer(poll, "done", { roll, promised, accepted, state: reportedState });
 }
 
 describe("a poll", () => {
   test("has a quorum when a majority responds with the same disk hash (roll)", () => {
-    const { poll } = open();
-    poll.handleResponse("n1", done(poll, 5));
-    poll.handleResponse("n2", done(poll, 6));
+    const { poll } = startPoll();
+    poll.handleResponse("n1", createVote(poll, 5));
+    poll.handleResponse("n2", createVote(poll, 6));
     expect(poll.findQuorum()).toBe(0);
-    poll.handleResponse("n3", done(poll, 6));
+    poll.handleResponse("n3", createVote(poll, 6));
     expect(poll.findQuorum()).toBe(0b110);
     expect(poll.findAgreeing(5)).toBe(0b001);
   });
 
   test("counts only each member's newest response, and ignores non-members", () => {
-    const { poll } = open();
-    poll.handleResponse("n1", done(poll, 5));
-    poll.handleResponse("n1", done(poll, 5));
-    poll.handleResponse("n9", done(poll, 5));
+    const { poll } = startPoll();
+    poll.handleResponse("n1", createVote(poll, 5));
+    poll.handleResponse("n1", createVote(poll, 5));
+    poll.handleResponse("n9", createVote(poll, 5));
     expect(poll.findQuorum()).toBe(0);
-    poll.handleResponse("n2", done(poll, 5));
+    poll.handleResponse("n2", createVote(poll, 5));
     expect(poll.findQuorum()).toBe(0b011);
     poll.handleResponse("n2", createVoteAnswer(poll, "noVote"));
     expect(poll.findQuorum()).toBe(0);
   });
 
   test("has a quorum at a ballot only if it was accepted with no higher promise", () => {
-    const { poll } = open();
-    poll.handleResponse("n1", done(poll, 5, at(3)));
-    poll.handleResponse("n2", done(poll, 5, at(3), at(4)));
+    const { poll } = startPoll();
+    poll.handleResponse("n1", createVote(poll, 5, createBallot(3)));
+    poll.handleResponse("n2", createVote(poll, 5, createBallot(3), createBallot(4)));
     expect(poll.findQuorum()).toBe(0b011);
-    expect(poll.findQuorum(at(3))).toBe(0);
-    expect(poll.findHighestPromise(0b011)).toEqual(at(4));
+    expect(poll.findQuorum(createBallot(3))).toBe(0);
+    expect(poll.findHighestPromise(0b011)).toEqual(createBallot(4));
     expect(poll.highestCounter).toBe(4);
-    poll.handleResponse("n3", done(poll, 5, at(3)));
-    expect(poll.findQuorum(at(3))).toBe(0b101);
-    poll.handleResponse("n3", done(poll, 6, at(3)));
-    expect(poll.findQuorum(at(3))).toBe(0);
-    expect(poll.findNewestAccepted(0b011).accepted).toEqual(at(3));
+    poll.handleResponse("n3", createVote(poll, 5, createBallot(3)));
+    expect(poll.findQuorum(createBallot(3))).toBe(0b101);
+    poll.handleResponse("n3", createVote(poll, 6, createBallot(3)));
+    expect(poll.findQuorum(createBallot(3))).toBe(0);
+    expect(poll.findNewestAccepted(0b011).accepted).toEqual(createBallot(3));
   });
 
   test("is rejected once refusals make a majority impossible", () => {
-    const { poll } = open();
-    const refused = createVoteAnswer(poll, "refused", { promised: at(9) });
+    const { poll } = startPoll();
+    const refused = createVoteAnswer(poll, "refused", { promised: createBallot(9) });
     poll.handleResponse("n1", refused);
     expect(poll.isRejected).toBe(false);
     poll.handleResponse("n3", refused);
@@ -110,55 +115,65 @@ describe("a poll", () => {
   });
 
   test("resends to voters that did not vote, and to all voters if the votes disagree", () => {
-    const { poll, polls, sent, timers, heard } = open();
+    const { poll, polls, sent, timers, events } = startPoll();
     expect(sent.splice(0)).toEqual(["n2", "n3", "n1"]);
-    polls.handleResponse("n1", done(poll, 5));
+    polls.handleResponse("n1", createVote(poll, 5));
     polls.handleResponse("n2", createVoteAnswer(poll, "noVote"));
     polls.handleResponse("n3", createVoteAnswer({ number: poll.number + 1 }, "done"));
     timers.shift()!();
     expect(sent.splice(0)).toEqual(["n2", "n3"]);
-    polls.handleResponse("n2", done(poll, 6));
-    polls.handleResponse("n3", done(poll, 7));
+    polls.handleResponse("n2", createVote(poll, 6));
+    polls.handleResponse("n3", createVote(poll, 7));
     timers.shift()!();
     expect(sent.splice(0)).toEqual(["n2", "n3", "n1"]);
     poll.end();
-    polls.handleResponse("n1", done(poll, 7));
+    polls.handleResponse("n1", createVote(poll, 7));
     expect(timers).toEqual([]);
-    expect(heard).toEqual(["answer", "answer", "round", "answer", "answer", "round"]);
+    expect(events).toEqual(["answer", "answer", "round", "answer", "answer", "round"]);
   });
 
   test("reports a plan change instead of resending", () => {
-    const { sent, timers, heard, plan } = open();
+    const { sent, timers, events, plan } = startPoll();
     sent.length = 0;
     plan.now = new Electorate({ voters: ["n1", "n2", "n4"] });
     timers.shift()!();
-    expect(heard).toEqual(["plan"]);
+    expect(events).toEqual(["plan"]);
     expect(sent).toEqual([]);
   });
 });
 
 describe("a cached prepared ballot", () => {
-  const mine = at(3);
-  const stands = new VoteRecord(mine, mine, state);
+  const ownBallot = createBallot(3);
+  const currentRecord = new VoteRecord(ownBallot, ownBallot, state);
   test.each([
-    ["can be used once", 7, stands, mine],
-    ["is invalid under a different plan", 8, stands, undefined],
-    ["is invalidated by a higher promise", 7, new VoteRecord(at(4), mine, state), undefined],
-    ["is invalidated by a later accepted state", 7, new VoteRecord(at(4), at(4), state), undefined],
+    ["can be used once", 7, currentRecord, ownBallot],
+    ["is invalid under a different plan", 8, currentRecord, undefined],
+    [
+      "is invalidated by a higher promise",
+      7,
+      new VoteRecord(createBallot(4), ownBallot, state),
+      undefined,
+    ],
+    [
+      "is invalidated by a later accepted state",
+      7,
+      new VoteRecord(createBallot(4), createBallot(4), state),
+      undefined,
+    ],
     ["is unusable without the local record", 7, undefined, undefined],
   ])("%s", (_, plan, record, expected) => {
-    const leads = new PreparedBallots();
-    leads.store("k", mine, 7);
-    expect(leads.take("l", 7, stands)).toBeUndefined();
-    expect(leads.take("k", plan, record)).toEqual(expected);
-    expect(leads.take("k", 7, stands)).toBeUndefined();
+    const prepared = new PreparedBallots();
+    prepared.store("k", ownBallot, 7);
+    expect(prepared.take("l", 7, currentRecord)).toBeUndefined();
+    expect(prepared.take("k", plan, record)).toEqual(expected);
+    expect(prepared.take("k", 7, currentRecord)).toBeUndefined();
   });
 
   test("is evicted after 4096 newer entries", () => {
-    const leads = new PreparedBallots();
-    for (let i = 0; i < 4097; i++) leads.store(`k${i}`, mine, 7);
-    expect(leads.take("k0", 7, stands)).toBeUndefined();
-    expect(leads.take("k1", 7, stands)).toEqual(mine);
-    expect(leads.take("k4096", 7, stands)).toEqual(mine);
+    const prepared = new PreparedBallots();
+    for (let i = 0; i < 4097; i++) prepared.store(`k${i}`, ownBallot, 7);
+    expect(prepared.take("k0", 7, currentRecord)).toBeUndefined();
+    expect(prepared.take("k1", 7, currentRecord)).toEqual(ownBallot);
+    expect(prepared.take("k4096", 7, currentRecord)).toEqual(ownBallot);
   });
 });

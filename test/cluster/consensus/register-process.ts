@@ -24,7 +24,7 @@ export interface ClientRequest extends RetryInfo {
   readonly attempt: number;
 }
 
-export interface ClientAnswer {
+export interface ClientResponse {
   readonly number: number;
   readonly attempt: number;
   readonly value: string | null;
@@ -33,9 +33,9 @@ export interface ClientAnswer {
   readonly fate: WriteFate | undefined;
 }
 
-export interface RegisterProcessParts {
+export interface RegisterProcessDeps {
   readonly module: EngineModule;
-  readonly votersOf: (node: NodeId, key: string) => VoterLists;
+  readonly getVoters: (node: NodeId, key: string) => VoterLists;
   /**
    * Sample keys that together have every existing list of voters. If undefined, the registers get
    * no such lists, and do not run the recovery walk.
@@ -53,20 +53,20 @@ const decoder = new TextDecoder();
 
 export class RegisterProcess implements Process {
   readonly #runtime: Runtime;
-  readonly #parts: RegisterProcessParts;
+  readonly #deps: RegisterProcessDeps;
   registers: Registers | undefined;
   /** Interns voter lists by their JSON, so that equal lists are the same object. */
   readonly #lists = new Map<string, VoterLists>();
-  #allText = "";
-  #all: readonly VoterLists[] = [];
+  #allListsJson = "";
+  #allLists: readonly VoterLists[] = [];
 
-  constructor(runtime: Runtime, parts: RegisterProcessParts) {
+  constructor(runtime: Runtime, deps: RegisterProcessDeps) {
     this.#runtime = runtime;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async start(): Promise<void> {
-    const { module, listed, voters, watch } = this.#parts;
+    const { module, listed, voters, watch } = this.#deps;
     const { network } = this.#runtime;
     const registers = new Registers({
       runtime: this.#runtime,
@@ -75,12 +75,12 @@ export class RegisterProcess implements Process {
         replicas: { dc1: voters },
         conflicts: "linearizable",
       }),
-      getVoters: (key) => this.#votersOf(decoder.decode(key)),
+      getVoters: (key) => this.#getVoters(decoder.decode(key)),
       engine: await openStore(module, this.#runtime, watch),
       dir: "/voter",
       send: (to, payload) => network.send(to, payload),
       watch,
-      ...(listed === undefined ? {} : { lists: () => this.#listsOf(listed) }),
+      ...(listed === undefined ? {} : { lists: () => this.#getAllVoterLists(listed) }),
     });
     await registers.start();
     this.registers = registers;
@@ -90,26 +90,26 @@ export class RegisterProcess implements Process {
     });
   }
 
-  #votersOf(key: string): VoterLists {
-    const lists = this.#parts.votersOf(this.#runtime.nodeId, key);
+  #getVoters(key: string): VoterLists {
+    const lists = this.#deps.getVoters(this.#runtime.nodeId, key);
     const text = JSON.stringify(lists);
     const known = this.#lists.get(text) ?? lists;
     this.#lists.set(text, known);
     return known;
   }
 
-  #listsOf(keys: readonly string[]): readonly VoterLists[] {
-    const all = [...new Set(keys.map((key) => this.#votersOf(key)))];
+  #getAllVoterLists(keys: readonly string[]): readonly VoterLists[] {
+    const all = [...new Set(keys.map((key) => this.#getVoters(key)))];
     const text = JSON.stringify(all);
-    if (text !== this.#allText) this.#all = all;
-    this.#allText = text;
-    return this.#all;
+    if (text !== this.#allListsJson) this.#allLists = all;
+    this.#allListsJson = text;
+    return this.#allLists;
   }
 
   async #serve(client: NodeId, registers: Registers, request: ClientRequest): Promise<void> {
-    const answer = await this.#ask(registers, request).then(
-      ({ value, isSwapped }): Omit<ClientAnswer, "number" | "attempt"> => {
-        return { value: textOf(value), isSwapped, fate: undefined };
+    const response = await this.#execute(registers, request).then(
+      ({ value, isSwapped }): Omit<ClientResponse, "number" | "attempt"> => {
+        return { value: decodeOptionalText(value), isSwapped, fate: undefined };
       },
       (error: unknown) => {
         if (!(error instanceof ClusterError)) throw error;
@@ -117,23 +117,23 @@ export class RegisterProcess implements Process {
       },
     );
     const { id, attempt } = request;
-    this.#runtime.network.send(client, encodeMessage({ number: id.number, attempt, ...answer }));
+    this.#runtime.network.send(client, encodeMessage({ number: id.number, attempt, ...response }));
   }
 
-  #ask(registers: Registers, request: ClientRequest): Promise<RegisterAnswer> {
+  #execute(registers: Registers, request: ClientRequest): Promise<RegisterAnswer> {
     const { f, id, expected, value, timeoutMs } = request;
     const key = encoder.encode(request.key);
     if (f === "get") return registers.get(key, timeoutMs);
-    if (f === "put") return registers.put(key, bytesOf(value), id, timeoutMs, request);
-    const both = [bytesOf(expected), bytesOf(value)] as const;
-    return registers.compareAndSet(key, ...both, id, timeoutMs, request);
+    if (f === "put") return registers.put(key, encodeOptionalText(value), id, timeoutMs, request);
+    const expectedAndValue = [encodeOptionalText(expected), encodeOptionalText(value)] as const;
+    return registers.compareAndSet(key, ...expectedAndValue, id, timeoutMs, request);
   }
 }
 
-export function bytesOf(text: string | null): Uint8Array | undefined {
+export function encodeOptionalText(text: string | null): Uint8Array | undefined {
   return text === null ? undefined : encoder.encode(text);
 }
 
-export function textOf(bytes: Uint8Array | undefined): string | null {
+export function decodeOptionalText(bytes: Uint8Array | undefined): string | null {
   return bytes === undefined ? null : decoder.decode(bytes);
 }

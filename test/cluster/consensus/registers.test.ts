@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { isNightly, upTo } from "../simulation/run-scenario.ts";
-import { type ChaosResult, runChaos } from "./chaos.ts";
+import { type ChaosResult, runRegisterChaos } from "./chaos.ts";
 
 const CHAOS_MS = 4000;
 /** An injected bug must be detected within this many seeds. */
@@ -14,7 +14,7 @@ describe("registers under faults", () => {
     const marks: Record<string, number> = {};
     const faults = new Set<string>();
     for (const seed of upTo(isNightly ? 2000 : 6)) {
-      const result = await runChaos(seed, isNightly ? 2 * CHAOS_MS : CHAOS_MS);
+      const result = await runRegisterChaos(seed, isNightly ? 2 * CHAOS_MS : CHAOS_MS);
       expect(result.violations.map((violation) => `seed ${seed}: ${violation}`)).toEqual([]);
       for (const [name, count] of Object.entries(result.marks)) {
         marks[name] = (marks[name] ?? 0) + count;
@@ -26,16 +26,16 @@ describe("registers under faults", () => {
   });
 
   test("produce the same trace digest for the same seed", async () => {
-    const digestOf = ({ digest }: ChaosResult): string => digest;
-    const first = digestOf(await runChaos(5, 2000));
-    expect(digestOf(await runChaos(5, 2000))).toBe(first);
-    expect(digestOf(await runChaos(6, 2000))).not.toBe(first);
+    const getDigest = ({ digest }: ChaosResult): string => digest;
+    const first = getDigest(await runRegisterChaos(5, 2000));
+    expect(getDigest(await runRegisterChaos(5, 2000))).toBe(first);
+    expect(getDigest(await runRegisterChaos(6, 2000))).not.toBe(first);
   });
 
   test("stay linearizable while the voters change repeatedly", async () => {
     let changes = 0;
     for (const seed of upTo(isNightly ? 500 : 2)) {
-      const result = await runChaos(seed, CHAOS_MS, { changesPlan: true });
+      const result = await runRegisterChaos(seed, CHAOS_MS, { changesPlan: true });
       expect(result.violations.map((violation) => `seed ${seed}: ${violation}`)).toEqual([]);
       changes += result.changes;
     }
@@ -56,18 +56,22 @@ describe("registers under faults", () => {
     ["consensus-next-alone", 1],
     ["consensus-unread-keys", 1],
   ])("fail the linearizability check with the bug %s", async (planted, first) => {
-    const begin = isNightly ? 1 : first;
-    const changesPlan = OF_A_CHANGE.includes(planted);
+    const startSeed = isNightly ? 1 : first;
+    const changesPlan = PLAN_CHANGE_BUGS.includes(planted);
     let isCaught = false;
-    for (let seed = begin; seed < begin + SEEDS_MAX && !isCaught; seed++) {
-      const { violations } = await runChaos(seed, 6000, { planted, changesPlan });
+    for (let seed = startSeed; seed < startSeed + SEEDS_MAX && !isCaught; seed++) {
+      const { violations } = await runRegisterChaos(seed, 6000, { planted, changesPlan });
       isCaught = violations.some((violation) => violation.startsWith("linearizability: no"));
     }
     expect(isCaught).toBe(true);
   });
 });
 
-const OF_A_CHANGE = ["consensus-one-majority", "consensus-next-alone", "consensus-unread-keys"];
+const PLAN_CHANGE_BUGS = [
+  "consensus-one-majority",
+  "consensus-next-alone",
+  "consensus-unread-keys",
+];
 
 /** The labels of the coverage probes in cluster/consensus/ that the simulation must reach. */
 const EXPECTED_MARKS = [

@@ -3,7 +3,7 @@
 
 import { describe, expect, test } from "vitest";
 import { encodeVoteMessage } from "../../../cluster/consensus/vote-messages.ts";
-import { bytesOf, textOf } from "./register-process.ts";
+import { decodeOptionalText, encodeOptionalText } from "./register-process.ts";
 import { SmallCluster } from "./small-cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -17,11 +17,17 @@ async function compareAndSet(
   number: number,
 ): Promise<readonly [isSwapped: boolean, value: string | null]> {
   const id = { client: 9, number };
-  const registers = cluster.registers(node);
+  const registers = cluster.getRegisters(node);
   const answer = await registers.compareAndSet(
-    ...([bytesOf("k")!, bytesOf(expected), bytesOf(value), id, TIMEOUT_MS] as const),
+    ...([
+      encodeOptionalText("k")!,
+      encodeOptionalText(expected),
+      encodeOptionalText(value),
+      id,
+      TIMEOUT_MS,
+    ] as const),
   );
-  return [answer.isSwapped, textOf(answer.value)];
+  return [answer.isSwapped, decodeOptionalText(answer.value)];
 }
 
 describe("a request", () => {
@@ -51,23 +57,30 @@ describe("a request", () => {
       expect(await cluster.get("n3", "k")).toBe(null);
     };
     await SmallCluster.run({ seed, nodes: NODES }, script);
-    const planted = SmallCluster.run(
+    const runWithBug = SmallCluster.run(
       { seed, nodes: NODES, planted: "consensus-retry-twice" },
       script,
     );
-    await expect(planted).rejects.toThrow();
+    await expect(runWithBug).rejects.toThrow();
   });
 
   test("reports the quorum that decided it, even if the coordinator is not a voter", async () => {
-    const options = { seed, nodes: [...NODES, "n4"], votersOf: () => ({ voters: NODES }) };
+    const options = { seed, nodes: [...NODES, "n4"], getVoters: () => ({ voters: NODES }) };
     const world = await SmallCluster.run(options, async (cluster) => {
       const put = (number: number) =>
-        cluster.registers("n4").put(bytesOf("k")!, bytesOf("a"), { client: 1, number }, TIMEOUT_MS);
+        cluster
+          .getRegisters("n4")
+          .put(
+            encodeOptionalText("k")!,
+            encodeOptionalText("a"),
+            { client: 1, number },
+            TIMEOUT_MS,
+          );
       const { answeredBy, isSwapped } = await put(1);
       expect(isSwapped).toBe(true);
       expect(answeredBy.length).toBeGreaterThanOrEqual(2);
       expect(NODES).toEqual(expect.arrayContaining([...answeredBy]));
-      cluster.machine("n2").kill();
+      cluster.getMachine("n2").kill();
       expect((await put(2)).answeredBy).toEqual(["n1", "n3"]);
       expect(await cluster.get("n4", "k")).toBe("a");
     });
@@ -77,8 +90,8 @@ describe("a request", () => {
   test("without a majority times out, and is not-done if nothing was proposed", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
-      cluster.machine("n2").kill();
-      cluster.machine("n3").kill();
+      cluster.getMachine("n2").kill();
+      cluster.getMachine("n3").kill();
       const beganMs = cluster.world.nowMs;
       // n1 still holds the promises from its last change, so it proposes the next change
       // immediately.
@@ -95,7 +108,7 @@ describe("a request", () => {
   });
 
   test("for a key with too few voters is rejected before anything is sent", async () => {
-    const options = { seed, nodes: NODES, votersOf: () => ({ voters: ["n1"] }) };
+    const options = { seed, nodes: NODES, getVoters: () => ({ voters: ["n1"] }) };
     await SmallCluster.run(options, async (cluster) => {
       expect(await cluster.get("n1", "k")).toBe("CLUSTER_UNAVAILABLE not-done");
       expect(await cluster.put("n1", "k", "a")).toBe("CLUSTER_UNAVAILABLE not-done");
@@ -105,14 +118,14 @@ describe("a request", () => {
   test("fails if it is pending when the node stops, or if it arrives later", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
-      const registers = cluster.registers("n1");
-      const open = [
+      const registers = cluster.getRegisters("n1");
+      const pending = [
         cluster.put("n1", "k", "b"),
         cluster.get("n1", "k"),
         cluster.put("n1", "l", "b"),
       ];
       registers.stop();
-      expect(await Promise.all(open)).toEqual([
+      expect(await Promise.all(pending)).toEqual([
         "CLUSTER_CLOSED unknown",
         "CLUSTER_CLOSED not-done",
         "CLUSTER_CLOSED not-done",
@@ -127,7 +140,7 @@ describe("a request", () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
       for (const bytes of [[], [0], [3, 1], [8, 0, 0, 0], [255, 255, 255]]) {
-        const receive = (): void => cluster.registers("n1").receive("n2", new Uint8Array(bytes));
+        const receive = (): void => cluster.getRegisters("n1").receive("n2", new Uint8Array(bytes));
         expect(receive).toThrow(expect.objectContaining({ code: "CLUSTER_MESSAGE" }));
       }
       expect(await cluster.get("n1", "k")).toBe("a");

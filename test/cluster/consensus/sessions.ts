@@ -13,7 +13,7 @@ import type { RetryInfo } from "../../../cluster/consensus/request.ts";
 import type { NodeId, RandomStream } from "../../../cluster/runtime.ts";
 import type { World } from "../../../cluster/simulation/world/world.ts";
 import { decodeMessage, encodeMessage } from "./datagram.ts";
-import type { ClientAnswer, ClientRequest } from "./register-process.ts";
+import type { ClientRequest, ClientResponse } from "./register-process.ts";
 
 const ATTEMPTS_MAX = 4;
 const REQUEST_TIMEOUT_MS = 700;
@@ -27,22 +27,22 @@ export interface SessionsOptions {
   /**
    * No requests start between this time and `closesAtMs`, when each session reads every key once.
    */
-  readonly idlesAtMs: number;
+  readonly idleAtMs: number;
   readonly closesAtMs: number;
 }
 
-type Written = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
+type MutableEvent = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
 
-interface Asked {
+interface PendingRequest {
   readonly request: Omit<ClientRequest, "attempt" | keyof RetryInfo>;
-  readonly invoke: Written;
+  readonly invoke: MutableEvent;
   attempts: number;
   /**
    * The attempts that failed without being applied. This is a set because a response may be
    * duplicated.
    */
-  readonly undone: Set<number>;
-  retry: number | undefined;
+  readonly notAppliedAttempts: Set<number>;
+  retryTimer: number | undefined;
   node: NodeId | undefined;
 }
 
@@ -58,9 +58,9 @@ class Session {
   /** The last value that the session observed, by key. */
   readonly #seen = new Map<string, string | null>();
   #process: number;
-  #last = 0;
-  #asked: Asked | undefined;
-  #toClose: string[] | undefined;
+  #lastRequestNumber = 0;
+  #pending: PendingRequest | undefined;
+  #finalReadKeys: string[] | undefined;
 
   constructor(
     world: World,
@@ -86,33 +86,33 @@ class Session {
 
   #pause(): void {
     const delayMs = 1 + this.#random.nextBelow(this.#options.pauseMaxMs);
-    this.#world.scheduler.schedule(delayMs * 1000, () => this.#goOn(), "plain");
+    this.#world.scheduler.schedule(delayMs * 1000, () => this.#startNextOperation(), "plain");
   }
 
-  #goOn(): void {
-    const { keys, idlesAtMs, closesAtMs } = this.#options;
+  #startNextOperation(): void {
+    const { keys, idleAtMs, closesAtMs } = this.#options;
     if (this.#world.nowMs >= closesAtMs) {
-      this.#toClose ??= [...keys];
-      const key = this.#toClose.pop();
-      if (key !== undefined) this.#ask("get", key);
+      this.#finalReadKeys ??= [...keys];
+      const key = this.#finalReadKeys.pop();
+      if (key !== undefined) this.#startOperation("get", key);
       return;
     }
-    if (this.#world.nowMs >= idlesAtMs) {
+    if (this.#world.nowMs >= idleAtMs) {
       const delayMs = closesAtMs - this.#world.nowMs;
-      this.#world.scheduler.schedule(delayMs * 1000, () => this.#goOn(), "plain");
+      this.#world.scheduler.schedule(delayMs * 1000, () => this.#startNextOperation(), "plain");
       return;
     }
     const key = keys[this.#random.nextBelow(keys.length)]!;
     // After a delete, a cas may expect null again: null is the only value that is not unique.
     const f = (["get", "get", "put", "cas", "cas", "delete"] as const)[this.#random.nextBelow(6)]!;
-    this.#ask(f, key);
+    this.#startOperation(f, key);
   }
 
-  #ask(f: HistoryFunction, key: string): void {
-    const number = ++this.#last;
+  #startOperation(f: HistoryFunction, key: string): void {
+    const number = ++this.#lastRequestNumber;
     const value = f === "get" || f === "delete" ? null : `s${this.#number}:${number}`;
     const expected = this.#seen.get(key) ?? null;
-    const request: Asked["request"] = {
+    const request: PendingRequest["request"] = {
       id: { client: this.#number + 1, number },
       key,
       expected,
@@ -120,81 +120,82 @@ class Session {
       timeoutMs: REQUEST_TIMEOUT_MS,
       f: f === "delete" ? "put" : f,
     };
-    const invoke = this.#event("invoke", f, key, f === "cas" ? [expected, value!] : value);
+    const invoke = this.#createEvent("invoke", f, key, f === "cas" ? [expected, value!] : value);
     this.#history.push(invoke);
-    this.#asked = {
+    this.#pending = {
       request,
       invoke,
       attempts: 0,
-      undone: new Set(),
-      retry: undefined,
+      notAppliedAttempts: new Set(),
+      retryTimer: undefined,
       node: undefined,
     };
-    this.#attempt(this.#asked);
+    this.#sendAttempt(this.#pending);
   }
 
-  #attempt(asked: Asked): void {
-    asked.attempts++;
-    const others = this.#nodes.filter((node) => node !== asked.node);
-    asked.node = others[this.#random.nextBelow(others.length)]!;
-    const order = {
-      openFrom: asked.request.id.number,
-      aloneMs: asked.attempts === 1 ? this.#options.attemptMs : 0,
+  #sendAttempt(pending: PendingRequest): void {
+    pending.attempts++;
+    const others = this.#nodes.filter((node) => node !== pending.node);
+    pending.node = others[this.#random.nextBelow(others.length)]!;
+    const retryInfo = {
+      openFrom: pending.request.id.number,
+      aloneMs: pending.attempts === 1 ? this.#options.attemptMs : 0,
     };
-    const request: ClientRequest = { ...asked.request, ...order, attempt: asked.attempts };
+    const request: ClientRequest = { ...pending.request, ...retryInfo, attempt: pending.attempts };
     // The network must not duplicate the request, or the reported fate would cover only one of the
     // copies.
-    this.#world.network.send(this.#id, asked.node, encodeMessage(request), "once");
-    const isLast = asked.attempts === ATTEMPTS_MAX;
+    this.#world.network.send(this.#id, pending.node, encodeMessage(request), "once");
+    const isLast = pending.attempts === ATTEMPTS_MAX;
     const delayMs = isLast ? 2 * REQUEST_TIMEOUT_MS : this.#options.attemptMs;
-    asked.retry = this.#world.scheduler.schedule(
+    pending.retryTimer = this.#world.scheduler.schedule(
       delayMs * 1000,
       () => {
-        if (isLast) this.#end(asked, "info", asked.invoke.value);
-        else this.#attempt(asked);
+        if (isLast) this.#end(pending, "info", pending.invoke.value);
+        else this.#sendAttempt(pending);
       },
       "plain",
     );
   }
 
   #receive(datagram: Uint8Array): boolean {
-    const asked = this.#asked;
-    const answer = decodeMessage<ClientAnswer>(datagram);
-    if (asked === undefined || answer.number !== asked.request.id.number) return false;
-    if (answer.fate !== undefined) {
-      if (answer.fate === "not-done") asked.undone.add(answer.attempt);
-      const isNothingDone = asked.undone.size === ATTEMPTS_MAX;
-      if (isNothingDone && asked.request.f !== "get") this.#end(asked, "fail", asked.invoke.value);
+    const pending = this.#pending;
+    const response = decodeMessage<ClientResponse>(datagram);
+    if (pending === undefined || response.number !== pending.request.id.number) return false;
+    if (response.fate !== undefined) {
+      if (response.fate === "not-done") pending.notAppliedAttempts.add(response.attempt);
+      const isNoneApplied = pending.notAppliedAttempts.size === ATTEMPTS_MAX;
+      if (isNoneApplied && pending.request.f !== "get")
+        this.#end(pending, "fail", pending.invoke.value);
       return true;
     }
-    const { f, key } = asked.request;
-    this.#seen.set(key, answer.value);
-    if (f === "get") this.#end(asked, "ok", answer.value);
-    else if (answer.isSwapped) this.#end(asked, "ok", asked.invoke.value);
+    const { f, key } = pending.request;
+    this.#seen.set(key, response.value);
+    if (f === "get") this.#end(pending, "ok", response.value);
+    else if (response.isSwapped) this.#end(pending, "ok", pending.invoke.value);
     else {
-      asked.invoke.f = "get";
-      asked.invoke.value = null;
-      this.#end(asked, "ok", answer.value);
+      pending.invoke.f = "get";
+      pending.invoke.value = null;
+      this.#end(pending, "ok", response.value);
     }
     return true;
   }
 
-  #end(asked: Asked, type: "ok" | "info" | "fail", value: HistoryEvent["value"]): void {
-    this.#world.scheduler.cancel(asked.retry!);
-    const event = this.#event(type, asked.invoke.f, asked.request.key, value);
+  #end(pending: PendingRequest, type: "ok" | "info" | "fail", value: HistoryEvent["value"]): void {
+    this.#world.scheduler.cancel(pending.retryTimer!);
+    const event = this.#createEvent(type, pending.invoke.f, pending.request.key, value);
     this.#history.push(event);
     this.#world.traceClientAction(JSON.stringify(event));
     if (type === "info") this.#process = this.#nextProcess();
-    this.#asked = undefined;
+    this.#pending = undefined;
     this.#pause();
   }
 
-  #event(
+  #createEvent(
     type: HistoryEvent["type"],
     f: HistoryFunction,
     key: string,
     value: HistoryEvent["value"],
-  ): Written {
+  ): MutableEvent {
     return {
       index: this.#history.length,
       time: this.#world.scheduler.nowUs * 1000,
@@ -218,8 +219,8 @@ export function startSessions(
   const history: HistoryEvent[] = [];
   let processes = 0;
   for (let number = 0; number < options.sessions; number++) {
-    const own = random.split(number);
-    new Session(world, nodes, options, own, number, history, () => processes++);
+    const sessionRandom = random.split(number);
+    new Session(world, nodes, options, sessionRandom, number, history, () => processes++);
   }
   return history;
 }

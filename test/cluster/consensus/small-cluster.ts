@@ -9,7 +9,7 @@ import type { SimulatedMachine } from "../../../cluster/simulation/world/machine
 import { loadEngines } from "../../../cluster/simulation/world/stores.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytesOf, RegisterProcess, textOf } from "./register-process.ts";
+import { decodeOptionalText, encodeOptionalText, RegisterProcess } from "./register-process.ts";
 
 const TIMEOUT_MS = 1000;
 
@@ -17,11 +17,11 @@ export interface SmallClusterOptions {
   readonly seed: number;
   readonly nodes: readonly NodeId[];
   /** By default, all nodes vote on every key. */
-  readonly votersOf?: (node: NodeId, key: string) => VoterLists;
+  readonly getVoters?: (node: NodeId, key: string) => VoterLists;
   /** The name of a bug to inject into the registers. */
   readonly planted?: string;
   /** Whether a replacement disk refills itself by listing its peers' keys. Default: true. */
-  readonly hasPeers?: boolean;
+  readonly hasRecoveryWalk?: boolean;
 }
 
 export class SmallCluster {
@@ -39,8 +39,8 @@ export class SmallCluster {
     options: SmallClusterOptions,
     script: (cluster: SmallCluster) => Promise<void>,
   ): Promise<World> {
-    const { seed, nodes, planted, hasPeers = true } = options;
-    const votersOf = options.votersOf ?? (() => ({ voters: nodes }));
+    const { seed, nodes, planted, hasRecoveryWalk = true } = options;
+    const getVoters = options.getVoters ?? (() => ({ voters: nodes }));
     const engines = ["memory", "hashlog", "lsm"];
     const modules = await loadEngines(
       nodes.map((id, i) => ({ id, engine: engines[(seed + i) % engines.length]! })),
@@ -53,10 +53,10 @@ export class SmallCluster {
       planted,
       boot: (runtime, watch) => {
         const module = modules.get(runtime.nodeId)!;
-        const listed = hasPeers ? ["any"] : undefined;
+        const listed = hasRecoveryWalk ? ["any"] : undefined;
         const voters = Math.min(3, nodes.length);
-        const parts = { module, votersOf, listed, voters, watch };
-        const process = new RegisterProcess(runtime, parts);
+        const deps = { module, getVoters, listed, voters, watch };
+        const process = new RegisterProcess(runtime, deps);
         processes.set(runtime.nodeId, process);
         return process;
       },
@@ -80,48 +80,57 @@ export class SmallCluster {
     return new Promise((resolve) => this.world.scheduler.schedule(ms * 1000, resolve));
   }
 
-  registers(node: NodeId): Registers {
+  getRegisters(node: NodeId): Registers {
     return this.#processes.get(node)!.registers!;
   }
 
-  machine(node: NodeId): SimulatedMachine {
+  getMachine(node: NodeId): SimulatedMachine {
     return this.world.machines.get(node)!;
   }
 
   /** Returns the key's value, or the code and fate of the error if the get fails. */
   async get(node: NodeId, key: string, timeoutMs = TIMEOUT_MS): Promise<string | null> {
-    const answer = this.registers(node).get(bytesOf(key)!, timeoutMs);
-    return this.#told(answer, ({ value }) => textOf(value));
+    const answer = this.getRegisters(node).get(encodeOptionalText(key)!, timeoutMs);
+    return this.#formatOutcome(answer, ({ value }) => decodeOptionalText(value));
   }
 
   async put(node: NodeId, key: string, value: string | null): Promise<string | null> {
     const id = { client: 1, number: ++this.#requests };
-    const answer = this.registers(node).put(bytesOf(key)!, bytesOf(value), id, TIMEOUT_MS);
-    return this.#told(answer, () => "done");
+    const answer = this.getRegisters(node).put(
+      encodeOptionalText(key)!,
+      encodeOptionalText(value),
+      id,
+      TIMEOUT_MS,
+    );
+    return this.#formatOutcome(answer, () => "done");
   }
 
   /** Waits in virtual time until the condition holds. */
-  async until(what: string, isSo: () => boolean, timeoutMs = 20_000): Promise<void> {
+  async waitUntil(
+    description: string,
+    condition: () => boolean,
+    timeoutMs = 20_000,
+  ): Promise<void> {
     const endMs = this.world.nowMs + timeoutMs;
-    while (!isSo()) {
+    while (!condition()) {
       if (this.world.nowMs > endMs)
-        throw new Error(`timed out after ${timeoutMs} ms waiting until ${what}`);
+        throw new Error(`timed out after ${timeoutMs} ms waiting until ${description}`);
       await this.sleep(20);
     }
   }
 
   async restart(node: NodeId): Promise<void> {
     this.#processes.delete(node);
-    this.machine(node).start();
-    await this.until(`${node} is up`, () => this.#processes.get(node)?.registers !== undefined);
+    this.getMachine(node).start();
+    await this.waitUntil(`${node} is up`, () => this.#processes.get(node)?.registers !== undefined);
   }
 
-  async #told(
+  async #formatOutcome(
     answer: Promise<RegisterAnswer>,
-    show: (answer: RegisterAnswer) => string | null,
+    formatResult: (answer: RegisterAnswer) => string | null,
   ): Promise<string | null> {
     try {
-      return show(await answer);
+      return formatResult(await answer);
     } catch (error) {
       if (error instanceof ClusterError) return `${error.code} ${error.fate}`;
       throw error;

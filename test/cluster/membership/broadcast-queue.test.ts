@@ -5,13 +5,13 @@ import { describe, expect, test } from "vitest";
 import { BroadcastQueue } from "../../../cluster/membership/broadcast-queue.ts";
 
 /** Returns a queue with four messages of 18 bytes each, the size used in memberlist's tests. */
-function filled(): BroadcastQueue {
+function createFilledQueue(): BroadcastQueue {
   const queue = new BroadcastQueue();
   for (const name of ["test", "foo", "bar", "baz"]) queue.add(name, new Uint8Array(18));
   return queue;
 }
 
-function names(queue: BroadcastQueue): string[] {
+function listNames(queue: BroadcastQueue): string[] {
   return queue.listInSendOrder().map(({ name }) => name);
 }
 
@@ -19,22 +19,22 @@ describe("the broadcast queue", () => {
   test("Queue: a newer rumour replaces an older rumour with the same name", () => {
     const queue = new BroadcastQueue();
     for (const name of ["test", "foo", "bar"]) queue.add(name, new Uint8Array(1));
-    expect(names(queue)).toEqual(["bar", "foo", "test"]);
+    expect(listNames(queue)).toEqual(["bar", "foo", "test"]);
     let done = 0;
     queue.add("test", new Uint8Array(1), () => done++);
-    expect(names(queue)).toEqual(["test", "bar", "foo"]);
+    expect(listNames(queue)).toEqual(["test", "bar", "foo"]);
     queue.add("test", new Uint8Array(1));
     expect([queue.length, done]).toEqual([3, 1]);
   });
 
   test("GetBroadcasts: takes as many rumours as fit, including their overhead", () => {
-    expect(filled().take(2, 80, 100)).toHaveLength(4);
-    expect(filled().take(3, 80, 100)).toHaveLength(3);
+    expect(createFilledQueue().take(2, 80, 100)).toHaveLength(4);
+    expect(createFilledQueue().take(3, 80, 100)).toHaveLength(3);
     expect(new BroadcastQueue().take(3, 80, 100)).toEqual([]);
   });
 
   test("GetBroadcasts_Limit: drops a rumour once it reaches the transmission limit", () => {
-    const queue = filled();
+    const queue = createFilledQueue();
     const taken = [1, 2, 3, 4].map(() => queue.take(3, 80, 2).length);
     expect(taken).toEqual([3, 3, 2, 0]);
     expect(queue.length).toBe(0);
@@ -51,19 +51,19 @@ describe("the broadcast queue", () => {
     [0, 10, 3, 4, 7].forEach((transmits, i) => {
       queue.add(`m${i}`, new Uint8Array(1), undefined, transmits);
     });
-    const transmits = queue.listInSendOrder().map((it) => it.transmits);
+    const transmits = queue.listInSendOrder().map((rumour) => rumour.transmits);
     expect(transmits.reverse()).toEqual([10, 7, 4, 3, 0]);
   });
 
   test("Prune: drops the two oldest rumours, and calls their callbacks", () => {
     const queue = new BroadcastQueue();
-    const gone: string[] = [];
+    const dropped: string[] = [];
     for (const name of ["test", "foo", "bar", "baz"]) {
-      queue.add(name, new Uint8Array(18), () => gone.push(name));
+      queue.add(name, new Uint8Array(18), () => dropped.push(name));
     }
     queue.prune(2);
-    expect(gone.sort()).toEqual(["foo", "test"]);
-    expect(names(queue)).toEqual(["baz", "bar"]);
+    expect(dropped.sort()).toEqual(["foo", "test"]);
+    expect(listNames(queue)).toEqual(["baz", "bar"]);
     queue.prune(2);
     expect(queue.length).toBe(2);
   });

@@ -4,7 +4,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
 
-function open(disk: MemoryDisk, node = "n1"): IncarnationFile {
+function openIncarnationFile(disk: MemoryDisk, node = "n1"): IncarnationFile {
   return new IncarnationFile({ files: disk.mount(), dir: "/data/members", node });
 }
 
@@ -12,33 +12,35 @@ describe("the incarnation file", () => {
   test("starts at 1, and after each restart above all reserved incarnations", () => {
     const disk = new MemoryDisk();
     let highest = 0;
-    for (let start = 0; start < 5; start++) {
-      const file = open(disk);
+    for (let restart = 0; restart < 5; restart++) {
+      const file = openIncarnationFile(disk);
       expect(file.first).toBeGreaterThan(highest);
-      if (start === 0) expect(file.first).toBe(1);
-      highest = file.first + start * 50_000;
+      if (restart === 0) expect(file.first).toBe(1);
+      highest = file.first + restart * 50_000;
       expect(file.reserve(highest)).toBe(true);
-      disk.losePower(new Random(start));
+      disk.losePower(new Random(restart));
     }
   });
 
   test("restarts at 1 if it belongs to another node, or is truncated or corrupted", () => {
-    for (const spoil of ["node", "cut", "flip", "magic"]) {
+    for (const damage of ["node", "cut", "flip", "magic"]) {
       const disk = new MemoryDisk();
-      open(disk);
+      openIncarnationFile(disk);
       disk.kill();
       const [[path, bytes]] = [...disk.files()] as [[string, Uint8Array]];
-      const spoilt = spoil === "cut" ? bytes.slice(1) : bytes.slice();
-      if (spoil === "flip") spoilt[17]! ^= 1;
-      if (spoil === "magic") spoilt[0]! ^= 1;
-      const again = new MemoryDisk(new Map([[path, spoilt]]));
-      expect(open(again, spoil === "node" ? "n2" : "n1").first, spoil).toBe(1);
+      const damaged = damage === "cut" ? bytes.slice(1) : bytes.slice();
+      if (damage === "flip") damaged[17]! ^= 1;
+      if (damage === "magic") damaged[0]! ^= 1;
+      const damagedDisk = new MemoryDisk(new Map([[path, damaged]]));
+      expect(openIncarnationFile(damagedDisk, damage === "node" ? "n2" : "n1").first, damage).toBe(
+        1,
+      );
     }
   });
 
   test("does not throw on a full disk, and only fails to extend its lease", () => {
     const disk = new MemoryDisk();
-    const file = open(disk);
+    const file = openIncarnationFile(disk);
     disk.capacityBytes = 0;
     expect(file.reserve(file.first + 10)).toBe(true);
     expect(file.reserve(file.first + 100_000)).toBe(false);
@@ -49,22 +51,24 @@ describe("the incarnation file", () => {
   test("cannot be opened on a full disk", () => {
     const disk = new MemoryDisk();
     disk.capacityBytes = 0;
-    expect(() => open(disk)).toThrow(expect.objectContaining({ code: "ENGINE_NO_SPACE" }));
+    expect(() => openIncarnationFile(disk)).toThrow(
+      expect.objectContaining({ code: "ENGINE_NO_SPACE" }),
+    );
   });
 });
 
 test("a damaged incarnation file is treated as missing, and never misread", () => {
   const disk = new MemoryDisk();
-  open(disk);
+  openIncarnationFile(disk);
   const [[name, sample]] = [...disk.files()] as [[string, Uint8Array]];
   disk.kill();
-  const next = open(disk).first;
+  const next = openIncarnationFile(disk).first;
   expect(next).toBeGreaterThan(1);
   fuzz({
     samples: [sample],
-    refusals: [],
-    takes(input) {
-      const { first } = open(new MemoryDisk(new Map([[name, input]])));
+    rejectionCodes: [],
+    accepts(input) {
+      const { first } = openIncarnationFile(new MemoryDisk(new Map([[name, input]])));
       if (first !== 1 && first !== next) throw new Error(`unexpected first incarnation ${first}`);
       return first === next;
     },

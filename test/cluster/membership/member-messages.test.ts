@@ -10,7 +10,7 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const meta = new Uint8Array([1, 2, 3]);
 const boot = 2 ** 52 - 1;
-const HEAD = { cluster: 2 ** 32 - 1, boot, incarnation: 65_537 };
+const HEADER = { cluster: 2 ** 32 - 1, boot, incarnation: 65_537 };
 
 /** Each part with its encoding in hexadecimal, on which nodes of other versions rely. */
 const PARTS: readonly (readonly [Part, string])[] = [
@@ -49,34 +49,34 @@ const PARTS: readonly (readonly [Part, string])[] = [
   [{ kind: "beats", wantsAnswer: false, beats: [] }, "0d0000"],
   [{ kind: "want", nodes: ["n1", "n2"] }, "0e02026e31026e32"],
 ];
-const ALL = PARTS.map(([part]) => part);
+const ALL_PARTS = PARTS.map(([part]) => part);
 
 function encode(parts: readonly Part[]): Uint8Array {
-  return encodeDatagram(HEAD, parts.map(encodePart));
+  return encodeDatagram(HEADER, parts.map(encodePart));
 }
 
 describe("the membership codec", () => {
   test.each(PARTS)("encodes %j to fixed bytes, and decodes it again", (part, hex) => {
     expect(Buffer.from(encodePart(part)).toString("hex")).toBe(hex);
-    expect(decodeDatagram(encode([part]))).toMatchObject({ ...HEAD, parts: [part] });
+    expect(decodeDatagram(encode([part]))).toMatchObject({ ...HEADER, parts: [part] });
   });
 
   test("decodes all parts from one datagram", () => {
-    expect(decodeDatagram(encode(ALL)).parts).toEqual(ALL);
+    expect(decodeDatagram(encode(ALL_PARTS)).parts).toEqual(ALL_PARTS);
   });
 
   test("writes the header of a datagram, followed by its parts", () => {
     const hex = "01ffffffff0fffffffffffffff07818004018080808080200207026e32";
-    expect(Buffer.from(encode(ALL.slice(0, 2))).toString("hex")).toBe(hex);
+    expect(Buffer.from(encode(ALL_PARTS.slice(0, 2))).toString("hex")).toBe(hex);
   });
 
   test("rejects malformed datagrams, and accepts only canonical encodings", () => {
-    const encodeWhole = ({ parts, ...head }: Datagram) =>
-      encodeDatagram(head, parts.map(encodePart));
-    const datagrams = ALL.map((part, i) =>
-      decodeDatagram(encode([part, ALL[ALL.length - 1 - i]!])),
+    const encodeComplete = ({ parts, ...header }: Datagram) =>
+      encodeDatagram(header, parts.map(encodePart));
+    const datagrams = ALL_PARTS.map((part, i) =>
+      decodeDatagram(encode([part, ALL_PARTS[ALL_PARTS.length - 1 - i]!])),
     );
-    fuzzMessages(datagrams, encodeWhole, decodeDatagram);
+    fuzzMessages(datagrams, encodeComplete, decodeDatagram);
   });
 
   test.each([
@@ -89,8 +89,8 @@ describe("the membership codec", () => {
     [[1, 1, 1, 1, 13, 2, 0], "a flag that is neither 0 nor 1"],
     [[1, 1, 1, 1, 13, 1, 1, 127], "a node name that is empty, too long or truncated"],
     [[1, 1, 1, 1, 14, 1, 1, 42], "a node name with invalid characters"],
-  ])("rejects the bytes %j", (bytes, what) => {
-    expect(() => decodeDatagram(Uint8Array.from(bytes))).toThrow(what);
+  ])("rejects the bytes %j", (bytes, message) => {
+    expect(() => decodeDatagram(Uint8Array.from(bytes))).toThrow(message);
   });
 
   test("rejects an incarnation or metadata above its limit", () => {

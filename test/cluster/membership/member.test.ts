@@ -2,33 +2,33 @@ import { describe, expect, test } from "vitest";
 import { Member, MemberList } from "../../../cluster/membership/member.ts";
 import { Random } from "../../../workloads/random.ts";
 
-function memberOf(node: string): Member {
+function createMember(node: string): Member {
   return new Member(node, 1, 1, new Uint8Array(0), 0);
 }
 
-function listOf(count: number, seed: number): MemberList {
+function createList(count: number, seed: number): MemberList {
   const list = new MemberList({
     self: "n0",
     random: new Random(seed),
     keepsOrder: false,
-    isLongGone: (it) => it.state === "dead",
+    isLongGone: (entry) => entry.state === "dead",
   });
-  for (let i = 0; i < count; i++) list.add(memberOf(`n${i}`));
+  for (let i = 0; i < count; i++) list.add(createMember(`n${i}`));
   return list;
 }
 
 describe("the member list", () => {
   test("drops long-dead members from the probe order in the next round", () => {
     const states = ["dead", "alive", "dead", "left", "left", "alive", "dead", "alive"] as const;
-    const old = new Set(["n1", "n5", "n7"]);
+    const longGone = new Set(["n1", "n5", "n7"]);
     const list = new MemberList({
       self: "n0",
       random: new Random(1),
       keepsOrder: true,
-      isLongGone: (it) => old.has(it.node),
+      isLongGone: (entry) => longGone.has(entry.node),
     });
     states.forEach((state, i) => {
-      const member = memberOf(`n${i + 1}`);
+      const member = createMember(`n${i + 1}`);
       member.state = state;
       list.add(member);
     });
@@ -39,7 +39,7 @@ describe("the member list", () => {
   });
 
   test.each([1, 2, 3])("probes every member once per round (seed %i)", (seed) => {
-    const list = listOf(10, seed);
+    const list = createList(10, seed);
     const rounds = [0, 1, 2].map(() => Array.from({ length: 9 }, () => list.nextToProbe()!.node));
     for (const round of rounds) expect([...round].sort()).toEqual(rounds[0]!.toSorted());
     expect(rounds[0]).not.toContain("n0");
@@ -48,34 +48,36 @@ describe("the member list", () => {
 
   test("probes every member within 2n - 1 probes, even while members join", () => {
     for (let seed = 1; seed <= 50; seed++) {
-      const list = listOf(8, seed);
-      const lastAt = new Map<string, number>();
+      const list = createList(8, seed);
+      const lastProbeIndex = new Map<string, number>();
       let joined = 8;
-      for (let at = 0; at < 400; at++) {
-        if (at % 37 === 0) list.add(memberOf(`n${joined++}`));
+      for (let probeIndex = 0; probeIndex < 400; probeIndex++) {
+        if (probeIndex % 37 === 0) list.add(createMember(`n${joined++}`));
         const { node } = list.nextToProbe()!;
-        const gap = at - (lastAt.get(node) ?? at);
-        expect(gap, `seed ${seed}, probe ${at} of ${node}`).toBeLessThanOrEqual(2 * joined - 1);
-        lastAt.set(node, at);
+        const gap = probeIndex - (lastProbeIndex.get(node) ?? probeIndex);
+        expect(gap, `seed ${seed}, probe ${probeIndex} of ${node}`).toBeLessThanOrEqual(
+          2 * joined - 1,
+        );
+        lastProbeIndex.set(node, probeIndex);
       }
-      expect(lastAt.size).toBe(joined - 1);
+      expect(lastProbeIndex.size).toBe(joined - 1);
     }
   });
 
   test("inserts new members at a random position in the probe order", () => {
-    const places = new Set<number>();
+    const positions = new Set<number>();
     for (let seed = 1; seed <= 60; seed++) {
-      const list = listOf(6, seed);
+      const list = createList(6, seed);
       list.nextToProbe();
-      list.add(memberOf("new"));
+      list.add(createMember("new"));
       const round = Array.from({ length: 6 }, () => list.nextToProbe()!.node);
-      places.add(round.indexOf("new"));
+      positions.add(round.indexOf("new"));
     }
-    expect(places.size).toBeGreaterThan(4);
+    expect(positions.size).toBeGreaterThan(4);
   });
 
   test("skips dead members and drops them from the order, until they are revived", () => {
-    const list = listOf(4, 1);
+    const list = createList(4, 1);
     const dead = list.get("n2")!;
     dead.state = "dead";
     for (let i = 0; i < 20; i++) expect(list.nextToProbe()).not.toBe(dead);
@@ -90,15 +92,15 @@ describe("the member list", () => {
   });
 
   test("has no member to probe if this node is alone", () => {
-    expect(listOf(1, 1).nextToProbe()).toBeUndefined();
-    expect(listOf(0, 1).nextToProbe()).toBeUndefined();
+    expect(createList(1, 1).nextToProbe()).toBeUndefined();
+    expect(createList(0, 1).nextToProbe()).toBeUndefined();
   });
 
   test("always picks a member if any member matches the filter", () => {
     for (const count of [2, 9, 50]) {
-      const list = listOf(count, count);
+      const list = createList(count, count);
       for (let i = 0; i < 2000; i++) {
-        expect(list.pickRandom(1, (it) => it.node === "n1").map(({ node }) => node)).toEqual([
+        expect(list.pickRandom(1, (entry) => entry.node === "n1").map(({ node }) => node)).toEqual([
           "n1",
         ]);
       }
@@ -106,10 +108,10 @@ describe("the member list", () => {
   });
 
   test.each([6, 100])("picks distinct other members that match the filter, among %i", (count) => {
-    const list = listOf(count, 5);
+    const list = createList(count, 5);
     const seen = new Set<string>();
     for (let i = 0; i < 300; i++) {
-      const drawn = list.pickRandom(3, (it) => it.node !== "n1").map(({ node }) => node);
+      const drawn = list.pickRandom(3, (entry) => entry.node !== "n1").map(({ node }) => node);
       expect(new Set(drawn).size).toBe(drawn.length);
       if (count === 6) expect(drawn).toHaveLength(3);
       for (const node of drawn) seen.add(node);

@@ -8,13 +8,13 @@ import {
 } from "../../../cluster/membership/heartbeat-intervals.ts";
 import { ExponentialArrivals, NormalArrivals } from "../../../cluster/membership/phi-accrual.ts";
 
-function windowOf(capacity: number, intervals: readonly number[]): IntervalWindow {
+function createWindow(capacity: number, intervals: readonly number[]): IntervalWindow {
   const window = new IntervalWindow(capacity);
   for (const interval of intervals) window.add(interval);
   return window;
 }
 
-function cdf(phi: number): number {
+function phiToCdf(phi: number): number {
   return 1 - 10 ** -phi;
 }
 
@@ -29,11 +29,11 @@ describe("the normal model", () => {
     [40, 0.99997],
   ])("cdf of phi(%i, 0, 10) is %d", (elapsed, expected) => {
     const tolerance = elapsed === 40 ? 0.0001 : 0.001;
-    expect(Math.abs(cdf(computeNormalPhi(elapsed, 0, 10)) - expected)).toBeLessThan(tolerance);
+    expect(Math.abs(phiToCdf(computeNormalPhi(elapsed, 0, 10)) - expected)).toBeLessThan(tolerance);
   });
 
   test("computes phi for other means and deviations, and at both extremes", () => {
-    expect(Math.abs(cdf(computeNormalPhi(22, 20, 3)) - 0.7475)).toBeLessThan(0.001);
+    expect(Math.abs(phiToCdf(computeNormalPhi(22, 20, 3)) - 0.7475)).toBeLessThan(0.001);
     expect(Math.abs(computeNormalPhi(10, 0, 1) - 38)).toBeLessThan(1);
     expect(computeNormalPhi(-25, 0, 1) + 0).toBe(0);
   });
@@ -71,10 +71,10 @@ describe("the normal model", () => {
   test("excludes a long gap from its statistics, so it still detects the next gap", () => {
     const arrivals = new NormalArrivals({ ...base, pauseMs: 3000 });
     let nowMs = 0;
-    const regular = (): void => {
+    const recordRegularBeats = (): void => {
       for (let i = 0; i < 1000; i++) arrivals.recordBeat((nowMs += 1000));
     };
-    regular();
+    recordRegularBeats();
     nowMs += 5 * 60_000;
     expect(arrivals.phi(nowMs)).toBeGreaterThan(8);
     arrivals.recordBeat(nowMs);
@@ -111,13 +111,13 @@ describe("the exponential model", () => {
 
 describe("the window of intervals", () => {
   test("computes the mean and the variance", () => {
-    const window = windowOf(20, [100, 200, 125, 340, 130]);
+    const window = createWindow(20, [100, 200, 125, 340, 130]);
     expect(window.mean).toBeCloseTo(179, 5);
     expect(window.variance).toBeCloseTo(7584, 5);
   });
 
   test("drops the oldest interval when it is full", () => {
-    const window = windowOf(3, [100, 110, 90]);
+    const window = createWindow(3, [100, 110, 90]);
     expect([window.mean, window.variance]).toEqual([100, expect.closeTo(66.6667, 3)]);
     window.add(140);
     expect(window.mean).toBeCloseTo(113.3333, 3);
@@ -128,9 +128,9 @@ describe("the window of intervals", () => {
   });
 
   test("holds the most recent intervals, in order", () => {
-    const four = windowOf(4, [1, 2, 3, 4, 5]);
+    const four = createWindow(4, [1, 2, 3, 4, 5]);
     expect([four.toArray(), four.mean]).toEqual([[2, 3, 4, 5], 3.5]);
     const upTo1000 = Array.from({ length: 1001 }, (_, i) => i);
-    expect(windowOf(5, upTo1000).toArray()).toEqual([996, 997, 998, 999, 1000]);
+    expect(createWindow(5, upTo1000).toArray()).toEqual([996, 997, 998, 999, 1000]);
   });
 });

@@ -7,9 +7,9 @@ import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import { Probes } from "../../../cluster/simulation/world/probes.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytes, inCluster, texts } from "../replication/small-cluster.ts";
-import { CLUSTER, datagramOf, NO_META } from "./one-member.ts";
-import { createTime } from "./virtual-time.ts";
+import { bytes, runInCluster, toSortedTexts } from "../replication/small-cluster.ts";
+import { CLUSTER, createMemberDatagram, NO_META } from "./member-harness.ts";
+import { createVirtualTime } from "./virtual-time.ts";
 
 const ALL = { consistency: { level: "ALL" } } as const;
 
@@ -26,14 +26,14 @@ test.each([
     membership: { profile: "local", detector },
     onEvent,
   } as const;
-  await inCluster(options, async (cluster) => {
+  await runInCluster(options, async (cluster) => {
     const client = cluster.client({ at: "n1" });
     await client.put("data", bytes("k"), bytes("a"), ALL);
     cluster.world.machines.get("n3")!.kill();
     await cluster.sleep(detectionMs);
     const refused = client.put("data", bytes("k"), bytes("b"), ALL);
     await expect(refused).rejects.toMatchObject({ code: "CLUSTER_UNAVAILABLE" });
-    expect(texts((await client.get("data", bytes("k"))).values)).toEqual(["a"]);
+    expect(toSortedTexts((await client.get("data", bytes("k"))).values)).toEqual(["a"]);
     cluster.world.machines.get("n3")!.start();
     await cluster.sleep(detectionMs);
     await client.put("data", bytes("k"), bytes("b"), ALL);
@@ -44,9 +44,9 @@ test.each([
 
 test("of two processes with the same name, the one that started later is rejected", async () => {
   for (const isLater of [true, false]) {
-    const { clock, timers, pass } = createTime();
+    const { clock, timers, pass } = createVirtualTime();
     const probes = new Probes(new Random(1));
-    const barred: string[] = [];
+    const rejections: string[] = [];
     const presence = new Presence({
       runtime: {
         nodeId: "me",
@@ -64,35 +64,37 @@ test("of two processes with the same name, the one that started later is rejecte
       send: () => {},
       onEvent: () => {},
       onEpoch: () => {},
-      onRejected: ({ code, message }) => barred.push(`${code}: ${message}`),
+      onRejected: ({ code, message }) => rejections.push(`${code}: ${message}`),
     });
     await presence.start();
     const boot = isLater ? 1 : Number.MAX_SAFE_INTEGER;
     for (const incarnation of [10, 20, 30]) {
-      const word = { node: "me", incarnation, boot, meta: NO_META };
-      presence.receive("x", datagramOf(1, { kind: "alive", ...word }));
+      const fields = { node: "me", incarnation, boot, meta: NO_META };
+      presence.receive("x", createMemberDatagram(1, { kind: "alive", ...fields }));
     }
     await pass(2000);
     const text =
       "CLUSTER_REFUSED: me was refused by me: another process is already using this node name";
-    expect(barred.map((it) => it.slice(0, text.length))).toEqual(isLater ? [text] : []);
+    expect(rejections.map((rejection) => rejection.slice(0, text.length))).toEqual(
+      isLater ? [text] : [],
+    );
     presence.stop();
   }
 });
 
 test("a node that was never discovered counts as down after a grace period", async () => {
-  await inCluster({ nodes: { dc1: 3 }, membership: { profile: "local" } }, async (cluster) => {
+  await runInCluster({ nodes: { dc1: 3 }, membership: { profile: "local" } }, async (cluster) => {
     for (const node of ["n1", "n2", "n3"]) cluster.world.machines.get(node)!.kill();
     cluster.world.machines.get("n1")!.start();
     const client = cluster.client({ at: "n1" });
-    const codeOf = (): Promise<string> =>
+    const tryPut = (): Promise<string> =>
       client.put("data", bytes("k"), bytes("a"), ALL).then(
         () => "done",
         (error: ClusterError) => error.code,
       );
     await cluster.sleep(100);
-    expect(await codeOf()).toBe("CLUSTER_TIMEOUT");
+    expect(await tryPut()).toBe("CLUSTER_TIMEOUT");
     await cluster.sleep(15_000);
-    expect(await codeOf()).toBe("CLUSTER_UNAVAILABLE");
+    expect(await tryPut()).toBe("CLUSTER_UNAVAILABLE");
   });
 });

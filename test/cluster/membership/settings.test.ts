@@ -18,8 +18,8 @@ describe("the timing formulas match memberlist", () => {
     [100, 2000],
     [500, 2698],
     [1000, 3000],
-  ])("the suspicion timeout for %i members", (members, thirdMs) => {
-    expect(computeSuspicionTimeoutMs(3, members, 1000) / 3).toBeCloseTo(thirdMs, 6);
+  ])("the suspicion timeout for %i members", (members, perMultiplierMs) => {
+    expect(computeSuspicionTimeoutMs(3, members, 1000) / 3).toBeCloseTo(perMultiplierMs, 6);
   });
 
   test("the suspicion timeout for an empty cluster", () => {
@@ -49,10 +49,10 @@ describe("the timing formulas match memberlist", () => {
     [5, 3, 10, -8000],
   ])(
     "the remaining suspicion time with %i of %i confirmations after %i s",
-    (confirmations, needed, afterS, leftMs) => {
+    (confirmations, needed, afterS, expectedMs) => {
       const span = { needed, minMs: 2000, maxMs: 30_000 };
-      const left = computeRemainingSuspicionMs(confirmations, afterS * 1000, span);
-      expect(Math.abs(left - leftMs)).toBeLessThan(10);
+      const remainingMs = computeRemainingSuspicionMs(confirmations, afterS * 1000, span);
+      expect(Math.abs(remainingMs - expectedMs)).toBeLessThan(10);
     },
   );
 
@@ -101,15 +101,25 @@ test("the health score (awareness) stays between 0 and its maximum minus 1", () 
 
 describe("settings", () => {
   test("of the three profiles match memberlist's", () => {
-    const shown = (["lan", "wan", "local"] as const).map((name) => {
-      const it = resolveMembershipSettings(name);
+    const values = (["lan", "wan", "local"] as const).map((name) => {
+      const settings = resolveMembershipSettings(name);
       return [
-        ...[it.probeIntervalMs, it.probeTimeoutMs, it.indirectChecks, it.gossipIntervalMs],
-        ...[it.gossipNodes, it.retransmitMult, it.suspicionMult, it.suspicionMaxMult],
-        ...[it.pushPullIntervalMs, it.gossipToTheDeadMs, it.awarenessMax],
+        ...[
+          settings.probeIntervalMs,
+          settings.probeTimeoutMs,
+          settings.indirectChecks,
+          settings.gossipIntervalMs,
+        ],
+        ...[
+          settings.gossipNodes,
+          settings.retransmitMult,
+          settings.suspicionMult,
+          settings.suspicionMaxMult,
+        ],
+        ...[settings.pushPullIntervalMs, settings.gossipToTheDeadMs, settings.awarenessMax],
       ];
     });
-    expect(shown).toEqual([
+    expect(values).toEqual([
       [1000, 500, 3, 200, 3, 4, 4, 6, 30_000, 30_000, 8],
       [5000, 3000, 3, 500, 4, 4, 6, 6, 60_000, 60_000, 8],
       [1000, 200, 1, 100, 3, 2, 3, 6, 15_000, 15_000, 8],

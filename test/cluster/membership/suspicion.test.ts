@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
 import { StallWatch } from "../../../cluster/membership/local-health.ts";
 import { Suspicion } from "../../../cluster/membership/member.ts";
-import { createTime } from "./virtual-time.ts";
+import { createVirtualTime } from "./virtual-time.ts";
 
 /**
  * Delivers a confirmation from each named node, 100 ms apart, and returns the time at which the
  * suspicion timed out.
  */
-async function timedOutAt(confirmations: readonly string[], needed = 3): Promise<number> {
-  const time = createTime();
+async function measureTimeoutMs(confirmations: readonly string[], needed = 3): Promise<number> {
+  const time = createVirtualTime();
   let atMs = Number.NaN;
   const suspicion = new Suspicion({
     clock: time.clock,
@@ -36,78 +36,78 @@ describe("a suspicion", () => {
     [["me", "foo", "bar", "baz"], 500],
     [["me", "foo", "bar", "baz", "zoo"], 500],
   ])("confirmed by %j times out after %i ms", async (confirmations, endMs) => {
-    expect(Math.abs((await timedOutAt(confirmations)) - endMs)).toBeLessThan(3);
+    expect(Math.abs((await measureTimeoutMs(confirmations)) - endMs)).toBeLessThan(3);
   });
 
   test("that expects no confirmations times out after the minimum", async () => {
-    expect(await timedOutAt([], 0)).toBe(500);
+    expect(await measureTimeoutMs([], 0)).toBe(500);
   });
 
   test("reports which confirmations are new, up to the expected number", async () => {
-    const { clock, timers, pass } = createTime();
-    let ended = 0;
+    const { clock, timers, pass } = createVirtualTime();
+    let timeouts = 0;
     const suspicion = new Suspicion({
       clock,
       timers,
       by: "me",
-      onTimeout: () => ended++,
+      onTimeout: () => timeouts++,
       span: { minMs: 500, maxMs: 2000, needed: 2 },
     });
-    const said = ["me", "a", "a", "b", "c"].map((by) => suspicion.confirm(by));
-    expect(said).toEqual([false, true, false, true, false]);
+    const results = ["me", "a", "a", "b", "c"].map((by) => suspicion.confirm(by));
+    expect(results).toEqual([false, true, false, true, false]);
     await pass(400);
     suspicion.extend(1000);
     await pass(999);
-    expect(ended).toBe(0);
+    expect(timeouts).toBe(0);
     await pass(5000);
-    expect(ended).toBe(1);
+    expect(timeouts).toBe(1);
   });
 
   test("that was extended keeps the extension despite further confirmations", async () => {
-    const { clock, timers, pass } = createTime();
-    let ended = 0;
+    const { clock, timers, pass } = createVirtualTime();
+    let timeouts = 0;
     const span = { minMs: 500, maxMs: 2000, needed: 2 };
-    const parts = { clock, timers, by: "me", onTimeout: () => ended++ };
-    const suspicion = new Suspicion({ ...parts, span });
+    const deps = { clock, timers, by: "me", onTimeout: () => timeouts++ };
+    const suspicion = new Suspicion({ ...deps, span });
     await pass(1900);
     suspicion.extend(1000);
     expect([suspicion.confirm("a"), suspicion.confirm("b")]).toEqual([true, true]);
     await pass(999);
-    expect(ended).toBe(0);
+    expect(timeouts).toBe(0);
     await pass(1);
-    expect(ended).toBe(1);
+    expect(timeouts).toBe(1);
   });
 
   test("times out at once on a late confirmation, and never after it is cancelled", async () => {
-    const { clock, timers, pass } = createTime();
-    let ended = 0;
-    const parts = { clock, timers, by: "me", onTimeout: () => ended++ };
+    const { clock, timers, pass } = createVirtualTime();
+    let timeouts = 0;
+    const deps = { clock, timers, by: "me", onTimeout: () => timeouts++ };
     const span = { minMs: 500, maxMs: 2000, needed: 1 };
-    const suspicion = new Suspicion({ ...parts, span });
+    const suspicion = new Suspicion({ ...deps, span });
     await pass(1500);
     suspicion.confirm("a");
-    expect(ended).toBe(0);
+    expect(timeouts).toBe(0);
     await pass(0);
-    expect(ended).toBe(1);
-    new Suspicion({ ...parts, span }).cancel();
+    expect(timeouts).toBe(1);
+    new Suspicion({ ...deps, span }).cancel();
     await pass(5000);
-    expect(ended).toBe(1);
+    expect(timeouts).toBe(1);
   });
 });
 
 test("a stall is reported once, before the delayed timers fire", async () => {
-  const time = createTime();
+  const time = createVirtualTime();
   const stalls: number[] = [];
-  let heldUntilMs = 0;
+  let stalledUntilMs = 0;
   // The event loop is blocked until `stalledUntilMs`, so timers that are due earlier fire late.
   const timers = {
     after: (delayMs: number, callback: () => void) =>
-      time.timers.after(Math.max(delayMs, heldUntilMs - time.clock.nowMs()), callback),
+      time.timers.after(Math.max(delayMs, stalledUntilMs - time.clock.nowMs()), callback),
   };
   const onStall = (lateMs: number): void => void stalls.push(lateMs);
   const watch = new StallWatch({ clock: time.clock, timers, limitMs: 500, onStall });
   const seen: number[] = [];
-  heldUntilMs = 1000;
+  stalledUntilMs = 1000;
   watch.after(499, () => seen.push(watch.lastStallMs));
   watch.after(100, () => seen.push(watch.lastStallMs));
   watch.after(500, () => seen.push(watch.lastStallMs));
@@ -117,7 +117,7 @@ test("a stall is reported once, before the delayed timers fire", async () => {
   expect(stalls.length).toBe(1);
   expect(watch.lastStallMs).toBe(1000);
   // A later stall is reported separately.
-  heldUntilMs = 5000;
+  stalledUntilMs = 5000;
   watch.after(1000, () => {});
   await time.pass(5000);
   expect(stalls).toHaveLength(2);

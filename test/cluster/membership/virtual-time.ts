@@ -12,7 +12,7 @@ export interface VirtualTime {
   pass(ms: number): Promise<void>;
 }
 
-export function createTime(): VirtualTime {
+export function createVirtualTime(): VirtualTime {
   const scheduler = new Scheduler(new Random(1));
   return {
     scheduler,

@@ -22,10 +22,10 @@ const SETTINGS = createAutoscale({
 const NOW_MS = 100_000;
 
 /** A node's capacity, rack and load. `requests` is null if the node has sent no load report. */
-type Row = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
+type NodeRow = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
 
-interface Case {
-  readonly nodes: readonly Row[];
+interface Scenario {
+  readonly nodes: readonly NodeRow[];
   readonly replicas?: number;
   /**
    * The required capacity recorded in each past sample, one per second. The default is the current
@@ -36,7 +36,7 @@ interface Case {
   readonly sinceMs?: number;
 }
 
-function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decision {
+function decide({ nodes, replicas = 1, need, sinceMs = 20_000 }: Scenario): Decision {
   const members = nodes.map(
     ([capacity, rack], i): RingNode => ({ id: `n${i + 1}`, capacity, rack, dc: "dc" }),
   );
@@ -45,64 +45,109 @@ function decided({ nodes, replicas = 1, need, sinceMs = 20_000 }: Case): Decisio
     if (requests !== null) loads.set(`n${i + 1}`, { requestsPerSecond: requests, storedBytes });
   });
   const state: CentreState = { nowMs: NOW_MS, members, replicas, needs: [], self: "n1" };
-  const now = decideScaling(state, loads, SETTINGS).need;
+  const currentNeed = decideScaling(state, loads, SETTINGS).need;
   const needs = Array.from({ length: sinceMs / 1000 }, (_, i) => ({
     atMs: NOW_MS - sinceMs + 1000 * i,
-    capacity: need ?? now,
+    capacity: need ?? currentNeed,
   }));
   return decideScaling({ ...state, needs }, loads, SETTINGS);
 }
 
 /** Returns the given number of equally loaded nodes, each in its own rack. */
-const even = (count: number, requests: number, bytes = 0): Row[] =>
-  Array.from({ length: count }, (_, i): Row => [1, `r${i}`, requests, bytes]);
+const createEvenNodes = (count: number, requests: number, bytes = 0): NodeRow[] =>
+  Array.from({ length: count }, (_, i): NodeRow => [1, `r${i}`, requests, bytes]);
 
 describe("the autoscaler", () => {
-  test.each<[string, Case, Decision["action"], number]>([
-    ["does nothing at the target load", { nodes: even(4, 100) }, "none", 0],
-    ["does nothing above the target but within the tolerance", { nodes: even(4, 110) }, "none", 0],
-    ["adds a node above the tolerance", { nodes: even(4, 111) }, "add", 1],
-    ["grows from 4 to 6 nodes at 1.5 times the target", { nodes: even(4, 150) }, "add", 2],
-    ["adds all required nodes at once after a load spike", { nodes: even(3, 260) }, "add", 5],
-    ["adds nodes only up to the maximum", { nodes: even(3, 900) }, "add", 5],
-    ["does nothing at the maximum", { nodes: even(8, 900) }, "none", 0],
-    ["adds nodes even right after a ring change", { nodes: even(4, 150), sinceMs: 0 }, "add", 2],
-    ["adds nodes for stored bytes alone", { nodes: even(4, 1, 1500) }, "add", 2],
-    ["follows the metric that requires more nodes", { nodes: even(4, 150, 1900) }, "add", 4],
-    ["adds a node if there are fewer than the minimum", { nodes: even(1, 1) }, "add", 1],
-    ["adds a node if there are fewer than replicas", { nodes: even(2, 1), replicas: 3 }, "add", 1],
-    ["removes a node under low load", { nodes: even(4, 10) }, "remove", 1],
+  test.each<[string, Scenario, Decision["action"], number]>([
+    ["does nothing at the target load", { nodes: createEvenNodes(4, 100) }, "none", 0],
+    [
+      "does nothing above the target but within the tolerance",
+      { nodes: createEvenNodes(4, 110) },
+      "none",
+      0,
+    ],
+    ["adds a node above the tolerance", { nodes: createEvenNodes(4, 111) }, "add", 1],
+    [
+      "grows from 4 to 6 nodes at 1.5 times the target",
+      { nodes: createEvenNodes(4, 150) },
+      "add",
+      2,
+    ],
+    [
+      "adds all required nodes at once after a load spike",
+      { nodes: createEvenNodes(3, 260) },
+      "add",
+      5,
+    ],
+    ["adds nodes only up to the maximum", { nodes: createEvenNodes(3, 900) }, "add", 5],
+    ["does nothing at the maximum", { nodes: createEvenNodes(8, 900) }, "none", 0],
+    [
+      "adds nodes even right after a ring change",
+      { nodes: createEvenNodes(4, 150), sinceMs: 0 },
+      "add",
+      2,
+    ],
+    ["adds nodes for stored bytes alone", { nodes: createEvenNodes(4, 1, 1500) }, "add", 2],
+    [
+      "follows the metric that requires more nodes",
+      { nodes: createEvenNodes(4, 150, 1900) },
+      "add",
+      4,
+    ],
+    ["adds a node if there are fewer than the minimum", { nodes: createEvenNodes(1, 1) }, "add", 1],
+    [
+      "adds a node if there are fewer than replicas",
+      { nodes: createEvenNodes(2, 1), replicas: 3 },
+      "add",
+      1,
+    ],
+    ["removes a node under low load", { nodes: createEvenNodes(4, 10) }, "remove", 1],
     [
       "keeps its nodes until the cool-down period has passed",
-      { nodes: even(4, 10), sinceMs: 9000 },
+      { nodes: createEvenNodes(4, 10), sinceMs: 9000 },
       "none",
       0,
     ],
     [
       "keeps its nodes if the load was recently higher",
-      { nodes: even(4, 10), need: 2.8 },
+      { nodes: createEvenNodes(4, 10), need: 2.8 },
       "none",
       0,
     ],
     [
       "removes a node if the recent load was low too",
-      { nodes: even(4, 10), need: 2.6 },
+      { nodes: createEvenNodes(4, 10), need: 2.6 },
       "remove",
       1,
     ],
-    ["keeps a node if the rest would have no headroom", { nodes: even(4, 70) }, "none", 0],
-    ["removes a node if the rest would have headroom", { nodes: even(4, 67) }, "remove", 1],
     [
-      "keeps its nodes if requests are few but much data is stored",
-      { nodes: even(4, 10, 800) },
+      "keeps a node if the rest would have no headroom",
+      { nodes: createEvenNodes(4, 70) },
       "none",
       0,
     ],
-    ["removes no node at the minimum", { nodes: even(2, 1) }, "none", 0],
-    ["keeps at least as many nodes as replicas", { nodes: even(3, 1), replicas: 3 }, "none", 0],
+    [
+      "removes a node if the rest would have headroom",
+      { nodes: createEvenNodes(4, 67) },
+      "remove",
+      1,
+    ],
+    [
+      "keeps its nodes if requests are few but much data is stored",
+      { nodes: createEvenNodes(4, 10, 800) },
+      "none",
+      0,
+    ],
+    ["removes no node at the minimum", { nodes: createEvenNodes(2, 1) }, "none", 0],
+    [
+      "keeps at least as many nodes as replicas",
+      { nodes: createEvenNodes(3, 1), replicas: 3 },
+      "none",
+      0,
+    ],
     [
       "does nothing while a node sends no load report",
-      { nodes: [...even(4, 200), [1, "r", null]] },
+      { nodes: [...createEvenNodes(4, 200), [1, "r", null]] },
       "none",
       0,
     ],
@@ -128,20 +173,20 @@ describe("the autoscaler", () => {
       "add",
       1,
     ],
-  ])("%s", (_what, given, action, count) => {
-    const decision = decided(given);
+  ])("%s", (_title, scenario, action, count) => {
+    const decision = decide(scenario);
     expect([decision.action, decision.count]).toEqual([action, count]);
     expect(decision.which).toHaveLength(action === "remove" ? 1 : 0);
     expect(decision.reason).not.toBe("");
   });
 
   test("counts a node without a load report as loaded at the target", () => {
-    expect(decided({ nodes: [...even(3, 20), [2, "r", null]] }).need).toBeCloseTo(2.6);
+    expect(decide({ nodes: [...createEvenNodes(3, 20), [2, "r", null]] }).need).toBeCloseTo(2.6);
   });
 });
 
 describe("when scaling down, the autoscaler", () => {
-  test.each<[string, Case, string]>([
+  test.each<[string, Scenario, string]>([
     [
       "removes the node that stores the least data",
       {
@@ -200,13 +245,13 @@ describe("when scaling down, the autoscaler", () => {
       },
       "n3",
     ],
-    ["breaks ties by removing the last node by name", { nodes: even(5, 1) }, "n5"],
-  ])("%s", (_what, given, node) => {
-    expect(decided(given).which).toEqual([node]);
+    ["breaks ties by removing the last node by name", { nodes: createEvenNodes(5, 1) }, "n5"],
+  ])("%s", (_title, scenario, node) => {
+    expect(decide(scenario).which).toEqual([node]);
   });
 
   test("removes a node as long as enough racks remain for the replicas", () => {
-    const { action, reason } = decided({
+    const { action, reason } = decide({
       nodes: [
         [1, "a", 1],
         [1, "a", 1],
@@ -216,18 +261,18 @@ describe("when scaling down, the autoscaler", () => {
       replicas: 3,
     });
     expect([action, reason]).toEqual(["remove", expect.anything()]);
-    const three: Row[] = [
+    const threeRacks: NodeRow[] = [
       [5, "a", 1],
       [1, "b", 1],
       [1, "c", 1],
     ];
-    expect(decided({ nodes: three, replicas: 2 }).action).toBe("remove");
-    const two: Row[] = [
+    expect(decide({ nodes: threeRacks, replicas: 2 }).action).toBe("remove");
+    const twoRacks: NodeRow[] = [
       [1, "a", 1],
       [1, "b", 1],
       [1, "b", 1, 5],
     ];
-    expect(decided({ nodes: two, replicas: 2 }).which).toEqual(["n2"]);
+    expect(decide({ nodes: twoRacks, replicas: 2 }).which).toEqual(["n2"]);
   });
 });
 

@@ -10,7 +10,7 @@ import type {
   Wish,
 } from "../../../cluster/ownership/autoscale-settings.ts";
 import type { NodeId } from "../../../cluster/runtime.ts";
-import { bytes, inCluster, type SmallCluster } from "../replication/small-cluster.ts";
+import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const SETTINGS: AutoscaleSettings = {
   min: 3,
@@ -22,27 +22,27 @@ const SETTINGS: AutoscaleSettings = {
   graceMs: 3000,
 };
 
-interface Stage {
+interface AutoscaleFixture {
   readonly cluster: SmallCluster;
   readonly events: AutoscaleEvent[];
   readonly stopped: NodeId[];
   /** Returns the members of the ring, according to node n1. */
-  members(): readonly NodeId[];
+  getMembers(): readonly NodeId[];
   /** Sends sequential writes for `forMs`, with a pause of `pauseMs` after each. */
-  work(forMs: number, pauseMs: number): Promise<void>;
+  sendWrites(forMs: number, pauseMs: number): Promise<void>;
 }
 
-const isOurs = (event: NodeEvent): event is AutoscaleEvent =>
+const isAutoscaleEvent = (event: NodeEvent): event is AutoscaleEvent =>
   event.kind === "scaling" || event.kind === "machine" || event.kind === "scaling-failed";
 
 /**
  * Runs the script on a cluster of three nodes, with three spare machines that the provider can
  * start.
  */
-function onStage(
+function runWithAutoscaler(
   settings: Partial<AutoscaleSettings>,
   provider: Partial<Provider>,
-  script: (stage: Stage) => Promise<void>,
+  script: (fixture: AutoscaleFixture) => Promise<void>,
 ): Promise<void> {
   const events: AutoscaleEvent[] = [];
   const stopped: NodeId[] = [];
@@ -65,18 +65,18 @@ function onStage(
     },
   };
   const onEvent = (event: NodeEvent): void => {
-    if (isOurs(event)) events.push(event);
+    if (isAutoscaleEvent(event)) events.push(event);
   };
   const antiEntropy = { intervalMs: 2000, confirmMs: 100 };
   // With two replicas and one rack per node, small rings are planned quickly.
   const keyspace = { replicas: { dc1: 2 } };
   const shape = { nodes: { dc1: 6 }, members: 3, standBy, keyspace };
   const options = { ...shape, antiEntropy, autoscale, onEvent };
-  return inCluster(options, async (cluster) => {
+  return runInCluster(options, async (cluster) => {
     machines = cluster.world.machines;
     const client = cluster.client({ attemptsMax: 4 });
     const members = () => cluster.nodes.get("n1")!.ownership.ring.nodes.map(({ id }) => id);
-    const work = async (forMs: number, pauseMs: number): Promise<void> => {
+    const sendWrites = async (forMs: number, pauseMs: number): Promise<void> => {
       const endMs = cluster.world.nowMs + forMs;
       for (let i = 0; cluster.world.nowMs < endMs; i++) {
         await client.put("data", bytes(`key ${i % 50}`), bytes("value")).catch((error) => {
@@ -85,27 +85,27 @@ function onStage(
         await cluster.sleep(pauseMs);
       }
     };
-    await script({ cluster, events, stopped, members, work });
+    await script({ cluster, events, stopped, getMembers: members, sendWrites });
   });
 }
 
 test("nodes are added under load, and removed and stopped when the load drops", async () => {
-  await onStage({}, {}, async ({ events, stopped, members, work }) => {
-    await work(9000, 40);
-    expect(members().length).toBeGreaterThan(3);
-    const grown = members();
-    await work(25_000, 1000);
-    expect(members()).toHaveLength(3);
-    expect(members()).toContain("n1");
-    const gone = grown.filter((node) => !members().includes(node));
+  await runWithAutoscaler({}, {}, async ({ events, stopped, getMembers, sendWrites }) => {
+    await sendWrites(9000, 40);
+    expect(getMembers().length).toBeGreaterThan(3);
+    const grown = getMembers();
+    await sendWrites(25_000, 1000);
+    expect(getMembers()).toHaveLength(3);
+    expect(getMembers()).toContain("n1");
+    const gone = grown.filter((node) => !getMembers().includes(node));
     expect(stopped).toEqual(expect.arrayContaining(gone));
     for (const node of stopped) {
-      const steps = events.flatMap((it) =>
-        it.kind === "machine" && it.node === node ? [it.step] : [],
+      const steps = events.flatMap((event) =>
+        event.kind === "machine" && event.node === node ? [event.step] : [],
       );
       expect(steps.slice(-2)).toEqual(["dismissed", "stopped"]);
     }
-    const added = events.find((it) => it.kind === "scaling" && it.action === "add");
+    const added = events.find((event) => event.kind === "scaling" && event.action === "add");
     expect(added).toMatchObject({ dc: "dc1", nodes: 3, epoch: 1, isDryRun: false });
     expect(added).toMatchObject({
       reason: expect.stringMatching(/^requests require \d nodes \(currently 3\)$/),
@@ -114,39 +114,41 @@ test("nodes are added under load, and removed and stopped when the load drops", 
 });
 
 test("a dry run reports its decisions, but does not act on them", async () => {
-  await onStage({ isDryRun: true }, {}, async ({ events, members, work }) => {
-    await work(5000, 40);
-    expect(members()).toEqual(["n1", "n2", "n3"]);
-    const kinds = new Set(events.map((it) => (it.kind === "scaling" ? it.action : it.kind)));
+  await runWithAutoscaler({ isDryRun: true }, {}, async ({ events, getMembers, sendWrites }) => {
+    await sendWrites(5000, 40);
+    expect(getMembers()).toEqual(["n1", "n2", "n3"]);
+    const kinds = new Set(
+      events.map((event) => (event.kind === "scaling" ? event.action : event.kind)),
+    );
     expect(kinds).toEqual(new Set(["none", "add"]));
-    expect(events.every((it) => it.kind !== "scaling" || it.isDryRun)).toBe(true);
+    expect(events.every((event) => event.kind !== "scaling" || event.isDryRun)).toBe(true);
   });
 });
 
 test("a provider failure is reported, and the request is retried", async () => {
-  let asked = 0;
+  let startCalls = 0;
   const start = async (): Promise<never> => {
-    asked++;
+    startCalls++;
     throw new Error("no quota");
   };
-  await onStage({}, { start }, async ({ events, members, work }) => {
-    await work(5000, 40);
-    expect(members()).toEqual(["n1", "n2", "n3"]);
-    expect(asked).toBeGreaterThan(2);
+  await runWithAutoscaler({}, { start }, async ({ events, getMembers, sendWrites }) => {
+    await sendWrites(5000, 40);
+    expect(getMembers()).toEqual(["n1", "n2", "n3"]);
+    expect(startCalls).toBeGreaterThan(2);
     const message = "the machine provider failed: Error: no quota";
     expect(events).toContainEqual(expect.objectContaining({ kind: "scaling-failed", message }));
   });
 });
 
 test("skips a new node that never reports, or that stops responding while it joins", async () => {
-  await onStage({}, {}, async ({ cluster, events, members, work }) => {
+  await runWithAutoscaler({}, {}, async ({ cluster, events, getMembers, sendWrites }) => {
     cluster.silence("n4", true);
     const { ownership } = cluster.nodes.get("n1")!;
-    while (cluster.nodes.get("n1")!.ownership.step === "stable") await work(500, 40);
+    while (cluster.nodes.get("n1")!.ownership.step === "stable") await sendWrites(500, 40);
     expect(events).toContainEqual(expect.objectContaining({ node: "n4", step: "missing" }));
     cluster.silence("n5", true);
-    await work(9000, 40);
-    expect(members()).toEqual(["n1", "n2", "n3", "n6"]);
+    await sendWrites(9000, 40);
+    expect(getMembers()).toEqual(["n1", "n2", "n3", "n6"]);
     // There were two changes: the first was abandoned (2 epochs), and the second completed (3
     // epochs).
     expect(cluster.nodes.get("n1")!.ownership.epoch).toBe(ownership.epoch + 2 + 3);

@@ -7,21 +7,21 @@ import { beginChange, foundingOwnership } from "../../../cluster/ownership/owner
 import type { OwnershipMessageBody } from "../../../cluster/ownership/ownership-messages.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { racksOf, ringOf } from "../ring/clusters.ts";
+import { createEvenRing, createRacks } from "../ring/clusters.ts";
 
-const ring = ringOf(racksOf([1, 1]), ["a0-0", "a1-0"]);
+const ring = createEvenRing(createRacks([1, 1]), ["a0-0", "a1-0"]);
 const founding = foundingOwnership("test", ring, ["a0-0"]);
 const newer = beginChange(founding, { ring, voters: ["a1-0"], gone: [] });
 
-const data = (n: number) => createKeyspace({ name: "data", replicas: { a: n } });
+const createDataKeyspace = (n: number) => createKeyspace({ name: "data", replicas: { a: n } });
 
-interface BenchOptions {
+interface FollowerHarnessOptions {
   readonly cluster?: string;
   readonly node?: string;
   readonly replicas?: number;
 }
 
-class Bench {
+class FollowerHarness {
   readonly adopted: number[] = [];
   readonly sent: { to: string; body: OwnershipMessageBody }[] = [];
   readonly disk: MemoryDisk;
@@ -30,7 +30,7 @@ class Bench {
 
   constructor(
     disk = new MemoryDisk(),
-    { cluster = "test", node = "a0-0", replicas = 2 }: BenchOptions = {},
+    { cluster = "test", node = "a0-0", replicas = 2 }: FollowerHarnessOptions = {},
   ) {
     this.disk = disk;
     this.follower = new Follower({
@@ -50,7 +50,7 @@ class Bench {
       },
       cluster,
       dir: "/plan",
-      introduction: createIntroduction(node, undefined, [data(replicas)]),
+      introduction: createIntroduction(node, undefined, [createDataKeyspace(replicas)]),
       send: (to, body) => this.sent.push({ to, body }),
       adopt: ({ epoch }) => this.adopted.push(epoch),
       whyBusy: () => undefined,
@@ -67,74 +67,78 @@ class Bench {
 
 describe("a follower", () => {
   test("starts with the initial ownership, or with a newer one that it has stored", () => {
-    const bench = new Bench();
-    bench.follower.start(founding);
-    expect(bench.follower.learn(newer)).toBe(true);
-    expect(bench.follower.learn(founding)).toBe(false);
-    bench.disk.kill();
-    const again = new Bench(bench.disk);
-    again.follower.start(founding);
-    expect(again.adopted).toEqual([2]);
-    expect(again.follower.current).toEqual(newer);
+    const harness = new FollowerHarness();
+    harness.follower.start(founding);
+    expect(harness.follower.learn(newer)).toBe(true);
+    expect(harness.follower.learn(founding)).toBe(false);
+    harness.disk.kill();
+    const restarted = new FollowerHarness(harness.disk);
+    restarted.follower.start(founding);
+    expect(restarted.adopted).toEqual([2]);
+    expect(restarted.follower.current).toEqual(newer);
   });
 
   test("without any ownership keeps requesting it from a node that has one", () => {
-    const bench = new Bench();
-    expect(bench.follower.start(undefined)).toBe(false);
-    bench.tick();
-    expect(bench.sent).toEqual([]);
-    bench.follower.heardOf("a1-0", 1);
-    bench.tick();
-    const question = { to: "a1-0", body: { kind: "ask", epoch: 0 } };
-    expect(bench.sent).toEqual([question, question]);
+    const harness = new FollowerHarness();
+    expect(harness.follower.start(undefined)).toBe(false);
+    harness.tick();
+    expect(harness.sent).toEqual([]);
+    harness.follower.heardOf("a1-0", 1);
+    harness.tick();
+    const request = { to: "a1-0", body: { kind: "ask", epoch: 0 } };
+    expect(harness.sent).toEqual([request, request]);
   });
 
   test("fetches a newer epoch once per tick, and serves nodes with an older epoch", () => {
-    const bench = new Bench();
-    bench.follower.start(founding);
-    bench.follower.heardOf("a1-0", 5);
-    bench.follower.heardOf("a1-0", 5);
-    expect(bench.sent).toHaveLength(1);
-    bench.tick();
-    expect(bench.sent).toHaveLength(2);
-    bench.follower.take("x", { kind: "ask", epoch: 0 });
-    expect(bench.sent[2]).toMatchObject({ to: "x", body: { kind: "tell" } });
+    const harness = new FollowerHarness();
+    harness.follower.start(founding);
+    harness.follower.heardOf("a1-0", 5);
+    harness.follower.heardOf("a1-0", 5);
+    expect(harness.sent).toHaveLength(1);
+    harness.tick();
+    expect(harness.sent).toHaveLength(2);
+    harness.follower.take("x", { kind: "ask", epoch: 0 });
+    expect(harness.sent[2]).toMatchObject({ to: "x", body: { kind: "tell" } });
   });
 
   test("rejects the folder of another cluster or node, and renames a damaged file", () => {
     const disk = new MemoryDisk();
-    const bench = new Bench(disk);
-    bench.follower.start(founding);
+    const harness = new FollowerHarness(disk);
+    harness.follower.start(founding);
     const text = Buffer.from(disk.files().get("/plan/OWNERSHIP")!).toString();
     expect(text).toMatch(/^[0-9a-f]{8} \{/);
     for (const damaged of [text.slice(0, -1), `0${text.slice(1)}x`, text.replace("test", "tent")]) {
       const bytes = Buffer.from(damaged);
       const broken = new MemoryDisk(new Map([["/plan/OWNERSHIP", bytes]]));
-      const other = new Bench(broken);
+      const other = new FollowerHarness(broken);
       other.follower.start(founding);
       expect(other.follower.current).toBe(founding);
       expect(Buffer.from(broken.files().get("/plan/OWNERSHIP.damaged")!)).toEqual(bytes);
     }
-    const begin = (options: BenchOptions, ring = founding) => {
+    const prepareRestart = (options: FollowerHarnessOptions, ring = founding) => {
       disk.kill();
-      return () => new Bench(disk, options).follower.start(ring);
+      return () => new FollowerHarness(disk, options).follower.start(ring);
     };
-    expect(begin({ cluster: "other" })).toThrow("belongs to cluster test, not other");
-    const another = foundingOwnership("test", ringOf(racksOf([1, 1]), ["a1-0"]), ["a1-0"]);
-    expect(begin({}, another)).toThrow(
+    expect(prepareRestart({ cluster: "other" })).toThrow("belongs to cluster test, not other");
+    const otherOwnership = foundingOwnership(
+      "test",
+      createEvenRing(createRacks([1, 1]), ["a1-0"]),
+      ["a1-0"],
+    );
+    expect(prepareRestart({}, otherOwnership)).toThrow(
       "belongs to a cluster that was created with a different ring",
     );
-    expect(begin({ node: "a1-0" })).toThrow(
+    expect(prepareRestart({ node: "a1-0" })).toThrow(
       "the folder belongs to node a0-0; start the node with its previous settings",
     );
-    expect(begin({ replicas: 1 })).toThrow("keyspace data has replicas a 1, not a 2");
-    expect(begin({})()).toBe(true);
+    expect(prepareRestart({ replicas: 1 })).toThrow("keyspace data has replicas a 1, not a 2");
+    expect(prepareRestart({})()).toBe(true);
   });
 
   test("rejects an invalid ownership text, and keeps its current ownership", () => {
-    const bench = new Bench();
-    bench.follower.start(founding);
-    expect(() => bench.follower.take("x", { kind: "tell", text: "{}" })).toThrow(ClusterError);
-    expect(bench.follower.current).toBe(founding);
+    const harness = new FollowerHarness();
+    harness.follower.start(founding);
+    expect(() => harness.follower.take("x", { kind: "tell", text: "{}" })).toThrow(ClusterError);
+    expect(harness.follower.current).toBe(founding);
   });
 });

@@ -11,18 +11,18 @@ import {
 } from "../../../cluster/ownership/ownership-messages.ts";
 import { fuzzMessages } from "../wire/damaged-messages.ts";
 
-const head = { cluster: "c", founding: 300 };
+const header = { cluster: "c", founding: 300 };
 
 /** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
 const MESSAGES: readonly (readonly [OwnershipMessage, string])[] = [
-  [{ kind: "ask", ...head, epoch: 0 }, "010163ac0200"],
-  [{ kind: "tell", ...head, text: "é x" }, "020163ac0204c3a92078"],
-  [{ kind: "poll", ...head, epoch: 7 }, "030163ac0207"],
-  [{ kind: "polled", ...head, epoch: 7, whyBusy: undefined }, "040163ac020700"],
-  [{ kind: "polled", ...head, epoch: 7, whyBusy: "busy" }, "040163ac02070462757379"],
-  [{ kind: "refused", ...head, reason: "keyspaces", text: "no" }, "050163ac0204026e6f"],
-  [{ kind: "greet", ...head, text: "" }, "060163ac0200"],
-  [{ kind: "welcome", ...head, text: "w" }, "070163ac020177"],
+  [{ kind: "ask", ...header, epoch: 0 }, "010163ac0200"],
+  [{ kind: "tell", ...header, text: "é x" }, "020163ac0204c3a92078"],
+  [{ kind: "poll", ...header, epoch: 7 }, "030163ac0207"],
+  [{ kind: "polled", ...header, epoch: 7, whyBusy: undefined }, "040163ac020700"],
+  [{ kind: "polled", ...header, epoch: 7, whyBusy: "busy" }, "040163ac02070462757379"],
+  [{ kind: "refused", ...header, reason: "keyspaces", text: "no" }, "050163ac0204026e6f"],
+  [{ kind: "greet", ...header, text: "" }, "060163ac0200"],
+  [{ kind: "welcome", ...header, text: "w" }, "070163ac020177"],
 ];
 
 describe("ownership messages", () => {
@@ -42,8 +42,8 @@ describe("ownership messages", () => {
     ["050163ac0205026e6f", "unknown refusal reason"],
     ["020163ac0201ff", "text that is not valid UTF-8"],
     ["010163ac020000", "unexpected trailing data"],
-  ])("the bytes %s are rejected", (hex, what) => {
-    expect(() => decodeOwnershipMessage(Buffer.from(hex, "hex"))).toThrow(what);
+  ])("the bytes %s are rejected", (hex, message) => {
+    expect(() => decodeOwnershipMessage(Buffer.from(hex, "hex"))).toThrow(message);
   });
 });
 

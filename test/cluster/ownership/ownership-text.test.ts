@@ -12,45 +12,45 @@ import { OwnershipFile } from "../../../cluster/ownership/ownership-file.ts";
 import { RingError } from "../../../cluster/ring/ring.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { racksOf, ringOf } from "../ring/clusters.ts";
+import { createEvenRing, createRacks } from "../ring/clusters.ts";
 
-const nodes = racksOf([1, 1, 1]);
-const ring = ringOf(nodes, ["a0-0", "a1-0", "a2-0", "a0-0"]);
-const coming = ringOf(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
+const nodes = createRacks([1, 1, 1]);
+const ring = createEvenRing(nodes, ["a0-0", "a1-0", "a2-0", "a0-0"]);
+const nextRing = createEvenRing(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
 const founding = foundingOwnership("test", ring, ["a0-0", "a1-0", "a2-0"]);
-const changing = beginChange(founding, { ring: coming, voters: ["a1-0"], gone: ["a2-0"] });
+const changing = beginChange(founding, { ring: nextRing, voters: ["a1-0"], gone: ["a2-0"] });
 
 test.each([founding, changing, switchOver(changing)])(
   "an ownership survives encoding and decoding in step $step",
-  (it) => {
-    const text = encodeOwnership(it);
-    const back = decodeOwnership(text);
-    expect(back).toEqual(it);
-    expect(encodeOwnership(back)).toBe(text);
+  (item) => {
+    const text = encodeOwnership(item);
+    const decoded = decodeOwnership(text);
+    expect(decoded).toEqual(item);
+    expect(encodeOwnership(decoded)).toBe(text);
   },
 );
 
 test.each([
   ["invalid JSON", () => "{"],
   ["null", () => "null"],
-  ["an unsupported format", () => changed({ format: 2 })],
-  ["an empty cluster name", () => changed({ cluster: "" })],
-  ["a cluster name with a slash", () => changed({ cluster: "a/b" })],
-  ["epoch 0", () => changed({ epoch: 0 })],
-  ["a missing first epoch", () => changed({ firstEpoch: undefined })],
-  ["an epoch before the first epoch", () => changed({ firstEpoch: 9 })],
-  ["an unknown step", () => changed({ step: "soon" })],
-  ["the step stable with a change", () => changed({ step: "stable" })],
-  ["the step transfer without a change", () => changed({ change: null })],
-  ["a ring that is not a string", () => changed({ ring: 3 })],
-  ["an invalid ring", () => changed({ ring: "{}" })],
-  ["an empty list of voters", () => changed({ voters: [] })],
-  ["a duplicate voter", () => changed({ voters: ["a0-0", "a0-0"] })],
-  ["a voter that is not in the ring", () => changed({ voters: ["a9-9"] })],
-  ["a change that is not an object", () => changed({ change: "x" })],
+  ["an unsupported format", () => encodeWithOverrides({ format: 2 })],
+  ["an empty cluster name", () => encodeWithOverrides({ cluster: "" })],
+  ["a cluster name with a slash", () => encodeWithOverrides({ cluster: "a/b" })],
+  ["epoch 0", () => encodeWithOverrides({ epoch: 0 })],
+  ["a missing first epoch", () => encodeWithOverrides({ firstEpoch: undefined })],
+  ["an epoch before the first epoch", () => encodeWithOverrides({ firstEpoch: 9 })],
+  ["an unknown step", () => encodeWithOverrides({ step: "soon" })],
+  ["the step stable with a change", () => encodeWithOverrides({ step: "stable" })],
+  ["the step transfer without a change", () => encodeWithOverrides({ change: null })],
+  ["a ring that is not a string", () => encodeWithOverrides({ ring: 3 })],
+  ["an invalid ring", () => encodeWithOverrides({ ring: "{}" })],
+  ["an empty list of voters", () => encodeWithOverrides({ voters: [] })],
+  ["a duplicate voter", () => encodeWithOverrides({ voters: ["a0-0", "a0-0"] })],
+  ["a voter that is not in the ring", () => encodeWithOverrides({ voters: ["a9-9"] })],
+  ["a change that is not an object", () => encodeWithOverrides({ change: "x" })],
   [
     "a list of gone nodes that is not an array",
-    () => changed({ change: { ring: "", voters: [], gone: 1 } }),
+    () => encodeWithOverrides({ change: { ring: "", voters: [], gone: 1 } }),
   ],
 ])("decoding an ownership rejects %s", (_, text) => {
   expect(() => decodeOwnership(text())).toThrow(RingError);
@@ -58,9 +58,9 @@ test.each([
 
 test("arbitrary text is either rejected, or decoded as a valid ownership", () => {
   fuzz({
-    samples: [founding, changing].map((it) => Buffer.from(encodeOwnership(it))),
-    refusals: ["RING_TEXT"],
-    takes(input) {
+    samples: [founding, changing].map((item) => Buffer.from(encodeOwnership(item))),
+    rejectionCodes: ["RING_TEXT"],
+    accepts(input) {
       const text = encodeOwnership(decodeOwnership(Buffer.from(input).toString()));
       assert.strictEqual(encodeOwnership(decodeOwnership(text)), text);
       return true;
@@ -73,14 +73,18 @@ test("arbitrary text is either rejected, or decoded as a valid introduction", ()
   const introduction = encodeIntroduction({ node: "n1", ring: "8 fixed partitions", keyspaces });
   fuzz({
     samples: [Buffer.from(introduction)],
-    refusals: ["CLUSTER_MESSAGE"],
-    takes(input) {
+    rejectionCodes: ["CLUSTER_MESSAGE"],
+    accepts(input) {
       const {
         node,
-        ring: division,
-        keyspaces: all,
+        ring: partitioning,
+        keyspaces: decodedKeyspaces,
       } = decodeIntroduction(Buffer.from(input).toString());
-      const texts = [node, division, ...Object.values(all).flatMap((it) => Object.values(it))];
+      const texts = [
+        node,
+        partitioning,
+        ...Object.values(decodedKeyspaces).flatMap((item) => Object.values(item)),
+      ];
       return texts.every((text) => typeof text === "string");
     },
   });
@@ -94,8 +98,8 @@ test("an ownership file is either read intact, or renamed as damaged", () => {
   const [name, sample] = [...disk.files()].find(([file]) => file.endsWith("/OWNERSHIP"))!;
   fuzz({
     samples: [sample],
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const damaged = new MemoryDisk(new Map([[name, input]]));
       const found = open(damaged).read();
       if (found !== undefined) assert.deepStrictEqual(found, changing);
@@ -105,6 +109,6 @@ test("an ownership file is either read intact, or renamed as damaged", () => {
   });
 });
 
-function changed(parts: object): string {
-  return JSON.stringify({ ...JSON.parse(encodeOwnership(changing)), ...parts });
+function encodeWithOverrides(overrides: object): string {
+  return JSON.stringify({ ...JSON.parse(encodeOwnership(changing)), ...overrides });
 }

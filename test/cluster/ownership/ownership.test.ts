@@ -23,13 +23,13 @@ import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
 import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { keyspaceOf } from "../replication/contacts.ts";
-import { racksOf } from "../ring/clusters.ts";
+import { createUsersKeyspace } from "../replication/contacts.ts";
+import { createRacks } from "../ring/clusters.ts";
 
 const RULES = { replicas: { a: 3 } };
-const KEYSPACE = keyspaceOf(RULES.replicas);
+const KEYSPACE = createUsersKeyspace(RULES.replicas);
 
-function planned(before: Ring | undefined, nodes: readonly RingNode[], kind: string): Ring {
+function planRing(before: Ring | undefined, nodes: readonly RingNode[], kind: string): Ring {
   const strategy = kind === "fixed" ? fixedPartitions(16) : randomTokens(4);
   return plan(before, nodes, RULES, strategy, new Random(7)).ring;
 }
@@ -38,31 +38,30 @@ function planned(before: Ring | undefined, nodes: readonly RingNode[], kind: str
  * Returns an initial ownership, followed by the three steps of a change to the nodes `after`. The
  * invariants I1 to I3 in the titles below are defined in cluster/ownership/ownership.ts.
  */
-function stepsOf(
+function createChangeSteps(
   before: readonly RingNode[],
   after: readonly RingNode[],
   kind: string,
   gone: readonly string[] = [],
 ): Ownership[] {
-  const old = planned(undefined, before, kind);
-  const ring = planned(old, after, kind);
-  const voters = (of: Ring) => of.nodes.slice(0, 3).map(({ id }) => id);
+  const old = planRing(undefined, before, kind);
+  const ring = planRing(old, after, kind);
+  const voters = (votersRing: Ring) => votersRing.nodes.slice(0, 3).map(({ id }) => id);
   const stable = foundingOwnership("test", old, voters(old));
   const transfer = beginChange(stable, { ring, voters: voters(ring), gone });
   const switched = switchOver(transfer);
   return [stable, transfer, switched, completeRingChange(switched)];
 }
 
-const FOUR = racksOf([2, 2]);
-const FIVE = racksOf([2, 2, 1]);
+const FOUR_NODES = createRacks([2, 2]);
+const FIVE_NODES = createRacks([2, 2, 1]);
 
 describe("a change of the ring", () => {
-  const [stable, transfer, switched, settled] = stepsOf(FOUR, FIVE, "fixed") as [
-    Ownership,
-    Ownership,
-    Ownership,
-    Ownership,
-  ];
+  const [stable, transfer, switched, settled] = createChangeSteps(
+    FOUR_NODES,
+    FIVE_NODES,
+    "fixed",
+  ) as [Ownership, Ownership, Ownership, Ownership];
 
   test("I1: increments the epoch with every step", () => {
     const epochs = [stable, transfer, switched, settled].map(({ epoch }) => epoch);
@@ -81,7 +80,7 @@ describe("a change of the ring", () => {
   });
 
   test("has the nodes of both rings as members, except those that are gone", () => {
-    const [, leaving] = stepsOf(FIVE, FOUR, "fixed", ["a2-0"]);
+    const [, leaving] = createChangeSteps(FIVE_NODES, FOUR_NODES, "fixed", ["a2-0"]);
     expect(listRingNodes(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
     expect(listChangeMembers(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);
     expect(listChangeMembers(settled)).toHaveLength(5);
@@ -103,41 +102,45 @@ describe("a change of the ring", () => {
 
 describe.each(["fixed", "random"])("rings with %s tokens", (kind) => {
   test("keep their owners and preference lists when refined with more tokens", () => {
-    const old = planned(undefined, FOUR, kind);
-    const other = planned(old, FIVE, "fixed" === kind ? "fixed" : "random");
-    const fine = refineRing(old, other.tokens);
+    const old = planRing(undefined, FOUR_NODES, kind);
+    const other = planRing(old, FIVE_NODES, "fixed" === kind ? "fixed" : "random");
+    const refined = refineRing(old, other.tokens);
     const lists = new PreferenceLists(old, RULES.replicas);
-    const fineLists = new PreferenceLists(fine, RULES.replicas);
+    const refinedLists = new PreferenceLists(refined, RULES.replicas);
     const random = new Random(3);
     for (let i = 0; i < 2000; i++) {
       const position = random.nextBelow(2 ** 32);
-      const owner = fine.ownerOf(fine.lookup(position)).id;
+      const owner = refined.ownerOf(refined.lookup(position)).id;
       expect(owner).toBe(old.ownerOf(old.lookup(position)).id);
-      expect(fineLists.of(position).nodes).toEqual(lists.of(position).nodes);
+      expect(refinedLists.of(position).nodes).toEqual(lists.of(position).nodes);
     }
   });
 
   const changes: [string, readonly RingNode[], readonly RingNode[]][] = [
-    ["a node joins", FOUR, FIVE],
-    ["a node leaves", FIVE, FOUR],
-    ["one node replaces another", FIVE.slice(0, 4), FIVE.slice(1)],
-    ["two nodes replace two others", FIVE.slice(0, 4), [...FIVE.slice(2), ...racksOf([1], "b")]],
+    ["a node joins", FOUR_NODES, FIVE_NODES],
+    ["a node leaves", FIVE_NODES, FOUR_NODES],
+    ["one node replaces another", FIVE_NODES.slice(0, 4), FIVE_NODES.slice(1)],
+    [
+      "two nodes replace two others",
+      FIVE_NODES.slice(0, 4),
+      [...FIVE_NODES.slice(2), ...createRacks([1], "b")],
+    ],
   ];
 
   test.each(changes)("I3: when %s, the quorums of adjacent steps intersect", (_, before, after) => {
     const nodes = after.map((node) => ({ ...node, dc: "a" }));
-    const steps = stepsOf(before, nodes, kind);
+    const steps = createChangeSteps(before, nodes, kind);
     let pairs = 0;
     for (let i = 1; i < steps.length; i++) {
-      pairs += checkMeeting(steps[i - 1]!, steps[i]!);
-      pairs += checkMeeting(steps[i]!, steps[i - 1]!);
+      pairs += checkQuorumsIntersect(steps[i - 1]!, steps[i]!);
+      pairs += checkQuorumsIntersect(steps[i]!, steps[i - 1]!);
     }
     expect(pairs).toBeGreaterThan(100);
   });
 
   test("I3: quorums two steps apart may not intersect, so the check above can fail", () => {
-    const steps = stepsOf(FIVE.slice(0, 4), FIVE.slice(1), kind);
-    expect(() => checkMeeting(steps[1]!, steps[3]!)).toThrow("do not intersect");
+    const steps = createChangeSteps(FIVE_NODES.slice(0, 4), FIVE_NODES.slice(1), kind);
+    expect(() => checkQuorumsIntersect(steps[1]!, steps[3]!)).toThrow("do not intersect");
   });
 });
 
@@ -145,7 +148,7 @@ describe.each(["fixed", "random"])("rings with %s tokens", (kind) => {
  * Checks that, at every ring position, each read quorum under `reading` intersects each write
  * quorum under `writing`. Returns the number of pairs checked.
  */
-function checkMeeting(reading: Ownership, writing: Ownership): number {
+function checkQuorumsIntersect(reading: Ownership, writing: Ownership): number {
   const readers = topologyOf(reading, KEYSPACE);
   const writers = topologyOf(writing, KEYSPACE);
   let pairs = 0;
@@ -155,18 +158,18 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
     const primaries = toRead.filter(({ role }) => role === "primary");
     const pending = toWrite.filter(({ role }) => role === "pending");
     for (let r = 1; r <= 3; r++) {
-      const of = { keyspace: KEYSPACE, localDc: "a" };
+      const context = { keyspace: KEYSPACE, localDc: "a" };
       const w = 4 - r;
-      const readNeed = computeQuorumRequirement(
+      const readRequirement = computeQuorumRequirement(
         { count: r },
-        { ...of, topology: readers, operation: "read", pending: [] },
+        { ...context, topology: readers, operation: "read", pending: [] },
       );
-      const writeNeed = computeQuorumRequirement(
+      const writeRequirement = computeQuorumRequirement(
         { count: w },
-        { ...of, topology: writers, operation: "write", pending },
+        { ...context, topology: writers, operation: "write", pending },
       );
-      const writeSets = enough(toWrite, writeNeed);
-      for (const read of enough(primaries, readNeed)) {
+      const writeSets = listQuorums(toWrite, writeRequirement);
+      for (const read of listQuorums(primaries, readRequirement)) {
         for (const write of writeSets) {
           pairs++;
           if (read.some((node) => write.includes(node))) continue;
@@ -178,13 +181,13 @@ function checkMeeting(reading: Ownership, writing: Ownership): number {
   return pairs;
 }
 
-function enough(
+function listQuorums(
   contacts: readonly Contact[],
-  need: ReturnType<typeof computeQuorumRequirement>,
+  requirement: ReturnType<typeof computeQuorumRequirement>,
 ): string[][] {
   const sets: string[][] = [];
   for (let mask = 0; mask < 1 << contacts.length; mask++) {
-    const count = new QuorumCount(need, contacts);
+    const count = new QuorumCount(requirement, contacts);
     const chosen = contacts.filter((_, i) => (mask & (1 << i)) !== 0);
     contacts.forEach((_, i) => {
       if ((mask & (1 << i)) !== 0) count.succeed(i);

@@ -10,10 +10,10 @@ const CHAOS_MS = 15_000;
 test("epochs are unique, steps wait for all members, and every change finishes", async () => {
   const totals = { changes: 0, givenUp: 0, refused: 0 };
   for (const seed of upTo(isNightly ? 300 : 5)) {
-    const { violations, changes, givenUp, refused } = await runPlanChaos(seed, CHAOS_MS);
+    const { violations, changes, abandoned, refused } = await runPlanChaos(seed, CHAOS_MS);
     expect(violations.map((violation) => `seed ${seed}: ${violation}`)).toEqual([]);
     totals.changes += changes;
-    totals.givenUp += givenUp;
+    totals.givenUp += abandoned;
     totals.refused += refused.CLUSTER_CHANGE ?? 0;
   }
   expect(totals.changes).toBeGreaterThan(5);

@@ -12,7 +12,7 @@ import { Steward } from "../../../cluster/ownership/steward.ts";
 import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import type { openStore } from "../../../cluster/simulation/world/stores.ts";
 
-interface PlanProcessParts {
+interface PlanProcessOptions {
   readonly founding: Ownership | undefined;
   readonly seeds: readonly NodeId[];
   readonly openEngine: () => ReturnType<typeof openStore>;
@@ -29,13 +29,17 @@ export class PlanProcess {
   steward: Steward | undefined;
   readonly #runtime: Runtime;
   readonly #watch: (work: Promise<unknown>) => void;
-  readonly #parts: PlanProcessParts;
+  readonly #options: PlanProcessOptions;
   #readyAtMs = 0;
 
-  constructor(runtime: Runtime, watch: (work: Promise<unknown>) => void, parts: PlanProcessParts) {
+  constructor(
+    runtime: Runtime,
+    watch: (work: Promise<unknown>) => void,
+    parts: PlanProcessOptions,
+  ) {
     this.#runtime = runtime;
     this.#watch = watch;
-    this.#parts = parts;
+    this.#options = parts;
     this.follower = new Follower({
       runtime,
       cluster: "test",
@@ -46,10 +50,10 @@ export class PlanProcess {
       },
       adopt: (ownership) => {
         parts.adopted(ownership);
-        const takesMs = runtime.random.split(`ready ${ownership.epoch}`).nextBelow(1500);
-        this.#readyAtMs = runtime.clock.nowMs() + takesMs;
+        const busyMs = runtime.random.split(`ready ${ownership.epoch}`).nextBelow(1500);
+        this.#readyAtMs = runtime.clock.nowMs() + busyMs;
       },
-      whyBusy: () => this.#whyBusy(),
+      whyBusy: () => this.#getBusyReason(),
       letGo: () => true,
       watch,
       onPolled: (from, epoch, why) => this.steward?.onPolled(from, epoch, why),
@@ -58,7 +62,7 @@ export class PlanProcess {
 
   async start(): Promise<void> {
     const runtime = this.#runtime;
-    const { founding, openEngine, isUp } = this.#parts;
+    const { founding, openEngine, isUp } = this.#options;
     const engine = await openEngine();
     this.follower.start(founding);
     let register: PlanRegister | undefined;
@@ -66,9 +70,9 @@ export class PlanProcess {
       const payload = datagram.subarray(1);
       if (datagram[0] === PLAN) this.follower.take(from, decodeOwnershipMessage(payload));
       else register?.receive(from, payload);
-      if (this.follower.current !== undefined && register === undefined) begin();
+      if (this.follower.current !== undefined && register === undefined) startVoting();
     });
-    const begin = (): void => {
+    const startVoting = (): void => {
       register = new PlanRegister({
         runtime,
         engine,
@@ -79,16 +83,16 @@ export class PlanProcess {
       });
       this.#watch(register.start());
       const liveness = { isUp, onChange: () => {} };
-      const whyBusy = (): string | undefined => this.#whyBusy();
+      const whyBusy = (): string | undefined => this.#getBusyReason();
       const parts = { runtime, follower: this.follower, register, liveness, whyBusy };
       this.steward = new Steward({ ...parts, watch: this.#watch });
       this.steward.start();
     };
-    if (this.follower.current !== undefined) begin();
-    else for (const seed of this.#parts.seeds) this.follower.heardOf(seed, 1);
+    if (this.follower.current !== undefined) startVoting();
+    else for (const seed of this.#options.seeds) this.follower.heardOf(seed, 1);
   }
 
-  #whyBusy(): string | undefined {
+  #getBusyReason(): string | undefined {
     return this.#runtime.clock.nowMs() >= this.#readyAtMs ? undefined : "it has work to do";
   }
 

@@ -20,14 +20,14 @@ import { World } from "../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../workloads/random.ts";
 import { PlanProcess } from "./plan-process.ts";
 
-const KINDS = [
+const FAULT_KINDS = [
   ...(["flaky", "partition", "one-way", "clog", "slow-node"] as const),
   ...(["kill", "power-loss", "blackout", "full-disk"] as const),
 ];
 const QUIET_MS = 30_000;
 /** The pause between the end of the faults and the final ring change, which must succeed. */
-const CALM_MS = 5000;
-const LAST_TRIES = 12;
+const RECOVERY_MS = 5000;
+const FINAL_CHANGE_ATTEMPTS = 12;
 const NODES = 6;
 const RULES = { replicas: { dc: 3 } };
 
@@ -35,30 +35,30 @@ export interface PlanChaosResult {
   readonly violations: readonly string[];
   /** The number of ring changes that were committed. */
   readonly changes: number;
-  readonly givenUp: number;
+  readonly abandoned: number;
   /** The number of rejected requests, by error code. */
   readonly refused: Readonly<Record<string, number>>;
   readonly marks: Readonly<Record<string, number>>;
 }
 
 /** Checks invariants across all nodes. `adopted` is called whenever a node adopts an ownership. */
-class Judge {
+class OwnershipChecker {
   readonly violations: string[] = [];
-  readonly #texts = new Map<number, string>();
+  readonly #encodedByEpoch = new Map<number, string>();
   /** The last ownership that each node adopted on its current disk. */
   readonly #last = new Map<NodeId, Ownership>();
   /** The highest epoch that each node has ever adopted, on any disk. */
   readonly #newest = new Map<NodeId, number>();
 
-  lostDisk(node: NodeId): void {
+  onDiskLost(node: NodeId): void {
     this.#last.delete(node);
   }
 
   adopted(node: NodeId, ownership: Ownership): void {
     const { epoch, step } = ownership;
     const text = encodeOwnership(ownership);
-    const known = this.#texts.get(epoch);
-    if (known === undefined) this.#texts.set(epoch, text);
+    const known = this.#encodedByEpoch.get(epoch);
+    if (known === undefined) this.#encodedByEpoch.set(epoch, text);
     else if (known !== text) this.violations.push(`epoch ${epoch} has two different values`);
     const before = this.#last.get(node);
     if (before !== undefined && before.epoch > epoch) {
@@ -67,20 +67,20 @@ class Judge {
     this.#last.set(node, ownership);
     this.#newest.set(node, Math.max(epoch, this.#newest.get(node) ?? 0));
     const isEnd = step === "stable" && epoch > 1 && this.#wasSwitch(epoch - 1);
-    if (isEnd) this.#allKnew(epoch - 1);
+    if (isEnd) this.#checkAllMembersAdopted(epoch - 1);
   }
 
   #wasSwitch(epoch: number): boolean {
-    return this.#texts.get(epoch)?.includes('"step":"switch"') === true;
+    return this.#encodedByEpoch.get(epoch)?.includes('"step":"switch"') === true;
   }
 
   /**
    * Checks that every member adopted the `switch` step before it ended. Otherwise a member could
    * still serve reads with an ownership that is two epochs old.
    */
-  #allKnew(epoch: number): void {
-    const waited = this.#members.get(epoch) ?? [];
-    for (const node of waited) {
+  #checkAllMembersAdopted(epoch: number): void {
+    const members = this.#members.get(epoch) ?? [];
+    for (const node of members) {
       const known = this.#newest.get(node) ?? 0;
       if (known < epoch)
         this.violations.push(`step ${epoch} ended while ${node} was still at epoch ${known}`);
@@ -115,13 +115,13 @@ export async function runPlanChaos(
   const faults = drawFaults(random.split("faults"), {
     nodes: ids,
     chaosMs,
-    kinds: KINDS,
+    kinds: FAULT_KINDS,
     deadMax: 2,
     everyMs: 800,
   });
   const loss = drawLoss(random.split("loss"), ids, chaosMs);
   if (loss !== undefined) faults.push(loss);
-  const judge = new Judge();
+  const checker = new OwnershipChecker();
   const processes = new Map<NodeId, PlanProcess>();
   const world = new World({
     random,
@@ -129,15 +129,15 @@ export async function runPlanChaos(
     faults,
     planted,
     boot: (runtime, watch) => {
-      if (runtime.nodeId === loss?.node && world.nowMs >= loss.atMs) judge.lostDisk(loss.node);
+      if (runtime.nodeId === loss?.node && world.nowMs >= loss.atMs) checker.onDiskLost(loss.node);
       const isFounder = ids.indexOf(runtime.nodeId) < 3;
       const process = new PlanProcess(runtime, watch, {
         founding: isFounder ? founding : undefined,
         seeds: ids.slice(0, 3),
         openEngine: () => openStore(modules.get(runtime.nodeId)!, runtime, watch),
         adopted: (ownership) => {
-          judge.proposed(ownership);
-          judge.adopted(runtime.nodeId, ownership);
+          checker.proposed(ownership);
+          checker.adopted(runtime.nodeId, ownership);
         },
         isUp: (node) => world.machines.get(node)!.isRunning,
       });
@@ -147,19 +147,19 @@ export async function runPlanChaos(
   });
   const operators = new Operators({ world, ids, ringNodes, strategy, random, chaosMs }, processes);
   const failures: unknown[] = [];
-  const begin = (atMs: number, work: () => Promise<void>): void => {
+  const scheduleAt = (atMs: number, work: () => Promise<void>): void => {
     world.scheduler.schedule(atMs * 1000, () => {
       void work().catch((error) => failures.push(error));
     });
   };
-  for (const name of ["first", "second"]) begin(0, () => operators.work(name));
-  begin(chaosMs + CALM_MS, () => operators.requestFinalChange());
+  for (const name of ["first", "second"]) scheduleAt(0, () => operators.work(name));
+  scheduleAt(chaosMs + RECOVERY_MS, () => operators.requestFinalChange());
   await world.run(chaosMs, QUIET_MS);
   if (failures.length > 0) throw failures[0];
-  const violations = [...judge.violations, ...world.errors.map(({ message }) => message)];
-  const ends = ids.map((id) => processes.get(id)!.follower.current);
-  const newest = ends.reduce((a, b) => ((b?.epoch ?? 0) > (a?.epoch ?? 0) ? b : a))!;
-  if (!operators.isLastDone)
+  const violations = [...checker.violations, ...world.errors.map(({ message }) => message)];
+  const finalOwnerships = ids.map((id) => processes.get(id)!.follower.current);
+  const newest = finalOwnerships.reduce((a, b) => ((b?.epoch ?? 0) > (a?.epoch ?? 0) ? b : a))!;
+  if (!operators.isFinalChangeDone)
     violations.push("no ring change could be started after the faults ended");
   if (newest.step !== "stable")
     violations.push(`the ring change at epoch ${newest.epoch} never finished`);
@@ -168,7 +168,7 @@ export async function runPlanChaos(
     if (epoch !== newest.epoch)
       violations.push(`${node.id} ended at epoch ${epoch}, expected ${newest.epoch}`);
   }
-  return { violations, ...operators.counts(), marks: world.probes.marks() };
+  return { violations, ...operators.getCounts(), marks: world.probes.marks() };
 }
 
 /** Returns a disk-loss fault for half of the seeds. */
@@ -179,7 +179,7 @@ function drawLoss(random: Random, ids: readonly NodeId[], chaosMs: number) {
   return { kind: "disk-loss", node, atMs, forMs: 300 } as const;
 }
 
-interface OperatorParts {
+interface OperatorOptions {
   readonly world: World;
   readonly ids: readonly NodeId[];
   readonly ringNodes: readonly RingNode[];
@@ -192,62 +192,62 @@ interface OperatorParts {
  * Simulated operators, who request a new set of members from a random node, or abandon a change.
  */
 class Operators {
-  readonly #parts: OperatorParts;
+  readonly #options: OperatorOptions;
   readonly #processes: ReadonlyMap<NodeId, PlanProcess>;
   readonly #refused: Record<string, number> = {};
   #changes = 0;
-  #givenUp = 0;
-  isLastDone = false;
+  #abandoned = 0;
+  isFinalChangeDone = false;
 
-  constructor(parts: OperatorParts, processes: ReadonlyMap<NodeId, PlanProcess>) {
-    this.#parts = parts;
+  constructor(parts: OperatorOptions, processes: ReadonlyMap<NodeId, PlanProcess>) {
+    this.#options = parts;
     this.#processes = processes;
   }
 
-  counts(): Omit<PlanChaosResult, "violations" | "marks"> {
-    return { changes: this.#changes, givenUp: this.#givenUp, refused: this.#refused };
+  getCounts(): Omit<PlanChaosResult, "violations" | "marks"> {
+    return { changes: this.#changes, abandoned: this.#abandoned, refused: this.#refused };
   }
 
   async work(name: string): Promise<void> {
-    const { world, ids, random, chaosMs } = this.#parts;
-    const chance = random.split(name);
+    const { world, ids, random, chaosMs } = this.#options;
+    const rng = random.split(name);
     for (;;) {
-      await sleep(world, 300 + chance.nextBelow(2500));
+      await sleep(world, 300 + rng.nextBelow(2500));
       if (world.nowMs > chaosMs) return;
-      const steward = this.#processes.get(ids[chance.nextBelow(ids.length)]!)?.steward;
+      const steward = this.#processes.get(ids[rng.nextBelow(ids.length)]!)?.steward;
       if (steward === undefined) continue;
       // The process may die before it responds, so the operator stops waiting after a timeout.
-      await Promise.race([this.#ask(steward, chance), sleep(world, 6000)]);
+      await Promise.race([this.#sendRequest(steward, rng), sleep(world, 6000)]);
     }
   }
 
   /** Requests one more change after all faults have ended. Some node must accept it soon. */
   async requestFinalChange(): Promise<void> {
-    const { world, ids, random } = this.#parts;
-    const chance = random.split("last");
-    for (let i = 0; i < LAST_TRIES && !this.isLastDone; i++) {
+    const { world, ids, random } = this.#options;
+    const rng = random.split("last");
+    for (let i = 0; i < FINAL_CHANGE_ATTEMPTS && !this.isFinalChangeDone; i++) {
       const steward = this.#processes.get(ids[i % ids.length]!)?.steward;
       const before = this.#changes;
-      if (steward !== undefined) await this.#ask(steward, chance, false);
-      this.isLastDone = this.#changes > before;
+      if (steward !== undefined) await this.#sendRequest(steward, rng, false);
+      this.isFinalChangeDone = this.#changes > before;
       await sleep(world, 1000);
     }
   }
 
-  async #ask(steward: Steward, chance: Random, mayAbandon = true): Promise<void> {
-    const { ringNodes, strategy } = this.#parts;
-    const isAbandon = mayAbandon && chance.nextBelow(4) === 0;
-    const keep = 3 + chance.nextBelow(3);
-    const first = chance.nextBelow(NODES);
-    const nodes = Array.from({ length: keep }, (_, i) => ringNodes[(first + i) % NODES]!);
+  async #sendRequest(steward: Steward, rng: Random, mayAbandon = true): Promise<void> {
+    const { ringNodes, strategy } = this.#options;
+    const isAbandon = mayAbandon && rng.nextBelow(4) === 0;
+    const memberCount = 3 + rng.nextBelow(3);
+    const first = rng.nextBelow(NODES);
+    const nodes = Array.from({ length: memberCount }, (_, i) => ringNodes[(first + i) % NODES]!);
     try {
       if (isAbandon) {
         await steward.abandon();
-        this.#givenUp++;
+        this.#abandoned++;
         return;
       }
       await steward.begin((current) => {
-        const { ring } = plan(current.ring, nodes, RULES, strategy, chance);
+        const { ring } = plan(current.ring, nodes, RULES, strategy, rng);
         return { ring, voters: ring.nodes.map(({ id }) => id), gone: [] };
       });
       this.#changes++;

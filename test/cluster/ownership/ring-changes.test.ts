@@ -2,22 +2,27 @@
 
 import { expect, test } from "vitest";
 import type { ClusterNode } from "../../../cluster/node.ts";
-import { bytes, inCluster, type SmallCluster, texts } from "../replication/small-cluster.ts";
+import {
+  bytes,
+  runInCluster,
+  type SmallCluster,
+  toSortedTexts,
+} from "../replication/small-cluster.ts";
 
 const antiEntropy = { intervalMs: 2000, confirmMs: 100 };
 const OPTIONS = { nodes: { dc1: 5 }, members: 4, antiEntropy };
 
-function nodeOf(cluster: SmallCluster, id: string): ClusterNode {
+function getNode(cluster: SmallCluster, id: string): ClusterNode {
   return cluster.nodes.get(id)!;
 }
 
-function refusal(message: string): object {
+function matchChangeError(message: string): object {
   return { code: "CLUSTER_CHANGE", message: expect.stringContaining(message) };
 }
 
 test("a dry run reports the data that would move, and changes nothing", async () => {
-  await inCluster(OPTIONS, async (cluster) => {
-    const node = nodeOf(cluster, "n2");
+  await runInCluster(OPTIONS, async (cluster) => {
+    const node = getNode(cluster, "n2");
     const request = { join: [cluster.ringNodes[4]!] };
     const preview = await node.changeRing(request, { dryRun: true });
     expect(preview).toMatchObject({ idealShare: 1 / 5, losses: [] });
@@ -27,52 +32,56 @@ test("a dry run reports the data that would move, and changes nothing", async ()
     expect(await node.changeRing(request)).toEqual(preview);
     expect(node.ownership).toMatchObject({ epoch: 2, step: "transfer" });
     const another = node.changeRing({ leave: ["n1"] }, { dryRun: true });
-    await expect(another).rejects.toMatchObject(refusal("already in progress"));
+    await expect(another).rejects.toMatchObject(matchChangeError("already in progress"));
   });
 });
 
 test("a joining node must respond, and a node declared gone must not", async () => {
-  await inCluster(OPTIONS, async (cluster) => {
-    const node = nodeOf(cluster, "n2");
+  await runInCluster(OPTIONS, async (cluster) => {
+    const node = getNode(cluster, "n2");
     cluster.world.machines.get("n5")!.kill();
     const joining = node.changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(joining).rejects.toMatchObject(refusal("n5 does not respond; start it first"));
+    await expect(joining).rejects.toMatchObject(
+      matchChangeError("n5 does not respond; start it first"),
+    );
     const losing = node.changeRing({ gone: ["n3"] });
     await expect(losing).rejects.toMatchObject(
-      refusal("cannot declare n3 gone, because it still responds"),
+      matchChangeError("cannot declare n3 gone, because it still responds"),
     );
     expect(node.ownership.epoch).toBe(1);
   });
 });
 
 test("a change is rejected if a node cannot take over keys; the error names it", async () => {
-  await inCluster({ ...OPTIONS, withoutAntiEntropy: "n3" }, async (cluster) => {
-    const joining = nodeOf(cluster, "n2").changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(joining).rejects.toMatchObject(refusal("n3 blocks all ring changes"));
-    const own = nodeOf(cluster, "n3").changeRing({ join: [cluster.ringNodes[4]!] });
-    await expect(own).rejects.toMatchObject(refusal("set antiEntropy"));
+  await runInCluster({ ...OPTIONS, withoutAntiEntropy: "n3" }, async (cluster) => {
+    const joining = getNode(cluster, "n2").changeRing({ join: [cluster.ringNodes[4]!] });
+    await expect(joining).rejects.toMatchObject(matchChangeError("n3 blocks all ring changes"));
+    const own = getNode(cluster, "n3").changeRing({ join: [cluster.ringNodes[4]!] });
+    await expect(own).rejects.toMatchObject(matchChangeError("set antiEntropy"));
   });
 });
 
 test("a member that dies during the switch step can be declared gone", async () => {
-  await inCluster(OPTIONS, async (cluster) => {
-    const node = nodeOf(cluster, "n2");
+  await runInCluster(OPTIONS, async (cluster) => {
+    const node = getNode(cluster, "n2");
     await node.changeRing({ join: [cluster.ringNodes[4]!] });
     const early = node.declareGone(["n4"]);
     await expect(early).rejects.toMatchObject(
-      refusal("cannot declare n4 gone, because it still responds"),
+      matchChangeError("cannot declare n4 gone, because it still responds"),
     );
     for (let i = 0; i < 500 && node.ownership.step !== "switch"; i++) await cluster.sleep(10);
     for (const dead of ["n4", "n5"]) cluster.kill(dead);
     await cluster.sleep(3000);
     const waitsFor = ["n4", "n5"].map((id) => ({ node: id, why: "silent" }));
     expect(await node.changeStatus()).toMatchObject({ step: "switch", waitsFor });
-    await expect(node.abandonChange()).rejects.toMatchObject(refusal("can no longer be abandoned"));
+    await expect(node.abandonChange()).rejects.toMatchObject(
+      matchChangeError("can no longer be abandoned"),
+    );
     await node.declareGone(["n4"]);
     // Declaring two nodes gone one at a time risks the same data as declaring both at once.
     const other = node.declareGone(["n5"]);
     await expect(other).rejects.toMatchObject(
-      refusal("removing n4, n5 may lose acknowledged writes"),
+      matchChangeError("removing n4, n5 may lose acknowledged writes"),
     );
     await node.declareGone(["n5"], { force: true });
     await cluster.sleep(3000);
@@ -83,11 +92,11 @@ test("a member that dies during the switch step can be declared gone", async () 
 });
 
 test("the status lists the nodes that a change waits for, excluding gone nodes", async () => {
-  await inCluster(OPTIONS, async (cluster) => {
-    const node = nodeOf(cluster, "n2");
+  await runInCluster(OPTIONS, async (cluster) => {
+    const node = getNode(cluster, "n2");
     expect(await node.changeStatus()).toMatchObject({ epoch: 1, step: "stable", waitsFor: [] });
     cluster.world.machines.get("n4")!.kill();
-    cluster.believe("n4", false);
+    cluster.setBelievedUp("n4", false);
     await node.changeRing({ join: [cluster.ringNodes[4]!] });
     await cluster.sleep(8000);
     const status = await node.changeStatus();
@@ -112,19 +121,19 @@ test("a lost data centre can be removed with force, and the rest keep serving", 
     keyspace: { replicas: { dc1: 3, dc2: 1 } },
     antiEntropy,
   };
-  await inCluster(options, async (cluster) => {
+  await runInCluster(options, async (cluster) => {
     const client = cluster.client({ at: "n1" });
     await client.put("data", bytes("k"), bytes("v"));
     cluster.kill("n4");
-    const node = nodeOf(cluster, "n1");
+    const node = getNode(cluster, "n1");
     const asked = node.changeRing({ gone: ["n4"] });
-    await expect(asked).rejects.toMatchObject(refusal("requires 1 replica in dc2"));
+    await expect(asked).rejects.toMatchObject(matchChangeError("requires 1 replica in dc2"));
     const { losses } = await node.changeRing({ gone: ["n4"], force: true });
     expect(losses).toHaveLength(1);
     for (let i = 0; i < 100 && node.ownership.step !== "stable"; i++) await cluster.sleep(200);
     expect(node.ownership.ring.nodes.map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
     const again = cluster.client({ at: "n2", attemptsMax: 4 });
-    expect(texts((await again.get("data", bytes("k"))).values)).toEqual(["v"]);
+    expect(toSortedTexts((await again.get("data", bytes("k"))).values)).toEqual(["v"]);
     await again.put("data", bytes("k2"), bytes("v"));
   });
 });

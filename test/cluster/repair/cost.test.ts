@@ -23,7 +23,7 @@ function load(
   }
 }
 
-function recordsOf(node: EntropyNode, number: number): (i: number) => Uint8Array {
+function createRecordFactory(node: EntropyNode, number: number): (i: number) => Uint8Array {
   return (i) => {
     const written = node.policy.update(undefined, {
       request: { client: 2 ** 45 + i, number },
@@ -46,22 +46,22 @@ describe("the cost of finding differences", () => {
       const a = await network.open("a");
       const b = await network.open("b");
       for (const node of [a, b]) {
-        await network.ready(node);
+        await network.waitUntilReady(node);
         for (let first = 0; first < keys; first += 1000) {
-          const some = Array.from({ length: Math.min(1000, keys - first) }, (_, i) => first + i);
-          load(node, recordsOf(a, 1), some);
-          await network.until(network.sleep(1));
+          const batch = Array.from({ length: Math.min(1000, keys - first) }, (_, i) => first + i);
+          load(node, createRecordFactory(a, 1), batch);
+          await network.runUntil(network.sleep(1));
         }
-        await network.until(network.sleep(10_000));
-        await network.ready(node);
+        await network.runUntil(network.sleep(10_000));
+        await network.waitUntilReady(node);
       }
       for (const differences of DIFFERENCES.filter((count) => count <= keys / 4)) {
         const random = new Random(differences);
         const numbers = new Set<number>();
         while (numbers.size < differences) numbers.add(random.nextBelow(keys));
-        load(a, recordsOf(a, 2 + differences), numbers);
-        await network.until(network.sleep(1000));
-        const report = await network.until(
+        load(a, createRecordFactory(a, 2 + differences), numbers);
+        await network.runUntil(network.sleep(1000));
+        const report = await network.runUntil(
           a.entropy.compare("exchange", "b", network.partitions[0]!),
         );
         expect(report.keysDiffering).toBe(differences);
@@ -71,21 +71,24 @@ describe("the cost of finding differences", () => {
       }
     }
     console.info(`keys\tdiffering\tbytes to find them\tkeys listed\n${rows.join("\n")}`);
-    const of = (keys: number, differences: number): number => cost.get(`${keys} ${differences}`)!;
+    const getCost = (keys: number, differences: number): number =>
+      cost.get(`${keys} ${differences}`)!;
     for (const keys of SIZES) {
-      expect(of(keys, 0), "equal replicas").toBeLessThan(100);
-      for (const differences of DIFFERENCES.filter((it) => it > 0 && it <= keys / 4)) {
+      expect(getCost(keys, 0), "equal replicas").toBeLessThan(100);
+      for (const differences of DIFFERENCES.filter((count) => count > 0 && count <= keys / 4)) {
         // Each difference costs one path down the tree: 16 sums of 6 bytes per level (fan-out 16),
         // 8 bytes for each key of the leaf, and the differing key itself.
         const levels = Math.max(1, Math.ceil(Math.log2(keys / 16) / 4));
         const bound = 100 + differences * (levels * (16 * 6 + 40) + 32 * 9 + 150);
-        expect(of(keys, differences), `${differences} of ${keys}`).toBeLessThan(bound);
+        expect(getCost(keys, differences), `${differences} of ${keys}`).toBeLessThan(bound);
       }
     }
-    const [least, most] = [SIZES[0]!, SIZES.at(-1)!];
+    const [smallest, largest] = [SIZES[0]!, SIZES.at(-1)!];
     // With 64 times as many keys (1000 times in the nightly run), the tree has only one or two more
     // levels.
-    expect(of(most, 1) / of(least, 1)).toBeLessThan(Math.log(most) / Math.log(least) + 1);
-    if (isNightly) expect(of(1_000_000, 10_000)).toBeLessThan(5_000_000);
+    expect(getCost(largest, 1) / getCost(smallest, 1)).toBeLessThan(
+      Math.log(largest) / Math.log(smallest) + 1,
+    );
+    if (isNightly) expect(getCost(1_000_000, 10_000)).toBeLessThan(5_000_000);
   });
 });

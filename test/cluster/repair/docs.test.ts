@@ -19,7 +19,7 @@ const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const DOCS = fs.readFileSync(path.join(ROOT, "docs", "anti-entropy.md"), "utf8");
 
 /** Parses the hex bytes of a code block. On each line, text after two spaces is a comment. */
-function block(name: string): Uint8Array {
+function readHexBlock(name: string): Uint8Array {
   const found = DOCS.match(new RegExp(`\`\`\`${name}\n([^\`]*)\`\`\``));
   const lines = found![1]!.split("\n").map((line) => line.split("  ")[0]!);
   return Buffer.from(lines.join("").replaceAll(" ", ""), "hex");
@@ -34,24 +34,26 @@ describe("the examples of docs/anti-entropy.md", () => {
     const index = new KeyHashIndex(engine, { probes, timers: { after: () => () => {} } }, () => {});
     index.put(0x0a0b0c0d, bytes("k7"), 0x1122334455aa);
     const chunk = (await engine.scan().next())!;
-    const told = [chunk.key(0), chunk.value(0)].map((it) => Buffer.from(it).toString("hex"));
-    expect(DOCS).toContain(`\`\`\`entry\n${told.join(" = ")}\n`);
+    const hexParts = [chunk.key(0), chunk.value(0)].map((part) =>
+      Buffer.from(part).toString("hex"),
+    );
+    expect(DOCS).toContain(`\`\`\`entry\n${hexParts.join(" = ")}\n`);
   });
 
   test("the TREES file decodes and re-encodes to the same bytes", () => {
-    const files = new MemoryDisk(new Map([["/index/TREES", block("trees")]])).mount();
+    const files = new MemoryDisk(new Map([["/index/TREES", readHexBlock("trees")]])).mount();
     const folder = new IndexFolder(files, "/index");
     const [tree, ...others] = folder.claim()!;
     expect(others).toEqual([]);
     expect(tree!.partition.isSame(new Partition(9, 100))).toBe(true);
     expect([tree!.keys, tree!.level, tree!.leaf(0), tree!.leaf(1)]).toEqual([2, 1, 7, 256]);
     folder.release([tree!]);
-    expect(Buffer.from(files.readFileSync("/index/TREES"))).toEqual(block("trees"));
+    expect(Buffer.from(files.readFileSync("/index/TREES"))).toEqual(readHexBlock("trees"));
   });
 
   test("the hash list request and its response decode as documented", () => {
-    const ask = decode(block("list"));
-    expect(ask).toEqual({
+    const request = decode(readHexBlock("list"));
+    expect(request).toEqual({
       kind: "list",
       number: 7,
       plan: { epoch: 5, rule: 99 },
@@ -61,8 +63,8 @@ describe("the examples of docs/anti-entropy.md", () => {
         { start: 20, end: 24 },
       ],
     });
-    const answer = decode(block("listed"));
-    expect(answer).toEqual({
+    const response = decode(readHexBlock("listed"));
+    expect(response).toEqual({
       kind: "listAnswer",
       number: 7,
       end: 24,
@@ -71,6 +73,6 @@ describe("the examples of docs/anti-entropy.md", () => {
         { offset: 21, hash: 1 },
       ],
     });
-    for (const message of [ask, answer]) expect(decode(encode(message))).toEqual(message);
+    for (const message of [request, response]) expect(decode(encode(message))).toEqual(message);
   });
 });

@@ -5,7 +5,12 @@ import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import type { RebuildEvent } from "../../../cluster/repair/events.ts";
 import { describeQuorumTimeout, QuorumCount } from "../../../cluster/replication/quorum-count.ts";
 import { Status } from "../../../cluster/wire/message.ts";
-import { bytes, inCluster, type SmallOptions, texts } from "../replication/small-cluster.ts";
+import {
+  bytes,
+  runInCluster,
+  type SmallClusterOptions,
+  toSortedTexts,
+} from "../replication/small-cluster.ts";
 
 const antiEntropy = { intervalMs: 1e6 };
 const ALL = { consistency: { level: "ALL" } } as const;
@@ -14,15 +19,15 @@ const ALL = { consistency: { level: "ALL" } } as const;
  * Records finished rebuilds. A node in `slow` responds to requests, but considers all other nodes
  * down, so it sends no requests until it is removed from the set.
  */
-function observe(slow = new Set<string>()) {
+function observeRebuilds(slow = new Set<string>()) {
   const done = new Map<string, RebuildEvent>();
-  const partsOf: SmallOptions["partsOf"] = (node) => ({
+  const getNodeOverrides: SmallClusterOptions["getNodeOverrides"] = (node) => ({
     liveness: { isUp: () => !slow.has(node), onChange: () => {} },
     onEvent: (event: NodeEvent) => {
       if (event.kind === "rebuild" && event.phase === "done") done.set(node, event);
     },
   });
-  return { done, options: { nodes: { dc1: 3 }, antiEntropy, partsOf } };
+  return { done, options: { nodes: { dc1: 3 }, antiEntropy, getNodeOverrides } };
 }
 
 test.each([
@@ -30,8 +35,8 @@ test.each([
   { nodes: ["n2", "n3"], forMs: 11_000 },
 ])("$nodes still count as founders after a delay of $forMs ms", async ({ nodes, forMs }) => {
   const slow = new Set(nodes);
-  const { done, options } = observe(slow);
-  await inCluster(options, async (cluster) => {
+  const { done, options } = observeRebuilds(slow);
+  await runInCluster(options, async (cluster) => {
     const client = cluster.client({ at: "n1" });
     await client.put("data", bytes("key"), bytes("value"));
     await cluster.sleep(forMs);
@@ -41,15 +46,15 @@ test.each([
       await cluster.sleep(600);
       expect(done.get(node), node).toMatchObject({ isCertain: true });
     }
-    expect(texts((await client.get("data", bytes("key"), ALL)).values)).toEqual(["value"]);
+    expect(toSortedTexts((await client.get("data", bytes("key"), ALL)).values)).toEqual(["value"]);
     client.close();
   });
 });
 
 test("a slow founder that loses its disk still waits for in-flight writes", async () => {
   const slow = new Set(["n3"]);
-  const { done, options } = observe(slow);
-  await inCluster(options, async (cluster) => {
+  const { done, options } = observeRebuilds(slow);
+  await runInCluster(options, async (cluster) => {
     await cluster.sleep(4000);
     slow.clear();
     cluster.world.machines.get("n3")!.loseDisk();
@@ -62,9 +67,9 @@ test("a slow founder that loses its disk still waits for in-flight writes", asyn
 });
 
 test("nodes that start late and find no keys report no data loss", async () => {
-  const { done, options } = observe();
+  const { done, options } = observeRebuilds();
   const late = { nodes: { dc1: 3, dc2: 3 }, standBy: ["n5", "n6"] };
-  await inCluster({ ...options, ...late }, async (cluster) => {
+  await runInCluster({ ...options, ...late }, async (cluster) => {
     await cluster.sleep(20_000);
     expect(done.size).toBe(4);
     for (const node of late.standBy) cluster.world.machines.get(node)!.switchOn();
@@ -74,8 +79,8 @@ test("nodes that start late and find no keys report no data loss", async () => {
 });
 
 test("losing two of three disks is not mistaken for a new cluster if copying is slow", async () => {
-  const { done, options } = observe();
-  await inCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
+  const { done, options } = observeRebuilds();
+  await runInCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
     const client = cluster.client();
     for (let i = 0; i < 50; i++) await client.put("data", bytes(`${i}`), new Uint8Array(1000));
     client.close();
@@ -95,8 +100,8 @@ test("losing two of three disks is not mistaken for a new cluster if copying is 
 test.each([false, true])(
   "a node that has copied keys does not count as a founder (restart: %s)",
   async (restarts) => {
-    const { done, options } = observe();
-    await inCluster(options, async (cluster) => {
+    const { done, options } = observeRebuilds();
+    await runInCluster(options, async (cluster) => {
       const { machines } = cluster.world;
       const client = cluster.client();
       await client.put("data", bytes("key"), bytes("value"));
@@ -115,18 +120,18 @@ test.each([false, true])(
       machines.get("n1")!.start();
       await cluster.sleep(30_000);
       expect([...done.keys()], "some writes may exist only on n2").toEqual([]);
-      await cluster.restore("n2");
+      await cluster.restart("n2");
       await cluster.sleep(30_000);
       expect(done.size).toBe(2);
       expect([...done.values()][0]).toMatchObject({ isCertain: false });
-      expect(await cluster.held("n1", "key")).toEqual(["value"]);
+      expect(await cluster.readStored("n1", "key")).toEqual(["value"]);
     });
   },
 );
 
 test("a node whose data folder was emptied does not found a cluster with a new node", async () => {
-  const { done, options } = observe();
-  await inCluster(options, async (cluster) => {
+  const { done, options } = observeRebuilds();
+  await runInCluster(options, async (cluster) => {
     await cluster.sleep(4000);
     done.clear();
     cluster.kill("n2");
@@ -147,7 +152,7 @@ test("a node whose data folder was emptied does not found a cluster with a new n
 test.each([2, 3, 4])(
   "a client timeout after %i attempts mentions the rebuild",
   async (attempts) => {
-    await inCluster(observe().options, async (cluster) => {
+    await runInCluster(observeRebuilds().options, async (cluster) => {
       await cluster.sleep(4000);
       // The other nodes have not yet noticed that n2 is down.
       cluster.world.machines.get("n2")!.kill();
@@ -167,7 +172,7 @@ test.each([2, 3, 4])(
 );
 
 test.each(["n1", "n3"])("errors of %s name the replica that is still rebuilding", async (at) => {
-  await inCluster(observe().options, async (cluster) => {
+  await runInCluster(observeRebuilds().options, async (cluster) => {
     await cluster.sleep(4000);
     cluster.world.machines.get("n3")!.loseDisk();
     cluster.world.machines.get("n3")!.start();

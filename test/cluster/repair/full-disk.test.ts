@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
-import { bytes, inCluster } from "../replication/small-cluster.ts";
+import { bytes, runInCluster } from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 3000, confirmMs: 100, longestWriteMs: 1000 };
@@ -10,7 +10,7 @@ const antiEntropy = { intervalMs: 3000, confirmMs: 100, longestWriteMs: 1000 };
 test("a node with a full disk rejects only writes, and recovers once space is freed", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "hashlog", nodes: { dc1: 3 }, antiEntropy };
-  await inCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
+  await runInCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
     const machine = cluster.world.machines.get("n2")!;
     machine.limitDisk(100);
     // Writes succeed even if the node with the full disk coordinates them.
@@ -26,7 +26,7 @@ test("a node with a full disk rejects only writes, and recovers once space is fr
     const all = { consistency: { count: 3 } };
     for (const key of KEYS) await client.put("data", bytes(key), bytes("w"), all);
     await cluster.sleep(10_000);
-    for (const key of KEYS) expect(await cluster.held("n2", key)).toContain("w");
+    for (const key of KEYS) expect(await cluster.readStored("n2", key)).toContain("w");
     expect(events.filter(({ kind }) => kind === "damage" || kind === "store-set-aside")).toEqual(
       [],
     );

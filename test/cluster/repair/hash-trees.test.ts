@@ -65,7 +65,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
         tree.change(position, keys.get(offset) ?? NO_HASH, after);
         if (after === NO_HASH) keys.delete(offset);
         else keys.set(offset, after);
-        if (step === 1000) tree = restored(tree);
+        if (step === 1000) tree = saveAndRestore(tree);
       }
       for (let level = tree.level; level >= 0; level--) {
         const sums = new Array(2 ** level).fill(0n);
@@ -83,7 +83,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
   },
 );
 
-function restored(tree: HashTree): HashTree {
+function saveAndRestore(tree: HashTree): HashTree {
   const sums = Float64Array.from({ length: 2 ** tree.level }, (_, leaf) => tree.leaf(leaf));
   return HashTree.restore(tree.partition, tree.keys, sums);
 }

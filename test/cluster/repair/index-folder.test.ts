@@ -10,14 +10,14 @@ import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { expectTrueIndex } from "./index-state.ts";
+import { expectIndexMatchesData } from "./index-state.ts";
 import { bytes, SmallNetwork } from "./small-network.ts";
 
 test("an index that had a dirty key at shutdown is rebuilt", async () => {
   const network = new SmallNetwork({ seed: 8 });
   const disk = new MemoryDisk();
   let node = await network.open("a", disk);
-  await network.ready(node);
+  await network.waitUntilReady(node);
   await node.put("k1", "v");
   await node.put("k2", "v");
   const record = (await node.data.get(bytes("k2")))!;
@@ -26,11 +26,11 @@ test("an index that had a dirty key at shutdown is rebuilt", async () => {
   };
   await node.data.put(bytes("k1"), record);
   node.index.doubt(bytes("k1"));
-  await network.until(node.stop());
+  await network.runUntil(node.stop());
   node = await network.open("a", disk);
   expect(node.index.isReady).toBe(false);
-  await network.ready(node);
-  await expectTrueIndex(node, "after a shutdown with a dirty key");
+  await network.waitUntilReady(node);
+  await expectIndexMatchesData(node, "after a shutdown with a dirty key");
 });
 
 test("a cleanly closed index is rebuilt if some or all of the data is missing", async () => {
@@ -38,22 +38,22 @@ test("a cleanly closed index is rebuilt if some or all of the data is missing", 
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
     let node = await network.open("a", disk);
-    await network.ready(node);
+    await network.waitUntilReady(node);
     for (let i = 0; i < 100; i++) await node.put(`k${i}`, "v");
-    await network.until(node.stop());
+    await network.runUntil(node.stop());
     // Delete keys directly from the data engine, bypassing the index.
-    const aside = await network.open("a", new MemoryDisk());
+    const otherNode = await network.open("a", new MemoryDisk());
     const files = disk.mount();
     const options = completeOptions({ dir: "/data", fileSystem: files, durability: "os" });
     const data = await (await loadEngine("memory")).open(options);
     for (let i = 0; i < removed; i++) await data.delete(Buffer.from(`k${i}`));
     await data.close();
     disk.kill();
-    await network.until(aside.stop());
+    await network.runUntil(otherNode.stop());
     node = await network.open("a", disk);
     expect(node.index.isReady).toBe(false);
-    await network.ready(node);
-    await expectTrueIndex(node, "after keys were deleted externally");
+    await network.waitUntilReady(node);
+    await expectIndexMatchesData(node, "after keys were deleted externally");
   }
 });
 
@@ -62,13 +62,13 @@ describe("the index folder", () => {
     const network = new SmallNetwork({ seed: 2 });
     const disk = new MemoryDisk();
     const node = await network.open("a", disk);
-    await network.ready(node);
+    await network.waitUntilReady(node);
     for (let i = 0; i < 200; i++) await node.put(`k${i}`, "v");
     const keys = node.index.keys;
-    await network.until(node.stop());
+    await network.runUntil(node.stop());
     const files = disk.mount();
     const file = "/index/TREES";
-    const sound = files.readFileSync(file).slice();
+    const intact = files.readFileSync(file).slice();
     const claim = (bytes: Uint8Array): number | undefined => {
       files.removeSync(file);
       const handle = files.openSync(file, "create");
@@ -78,13 +78,13 @@ describe("the index folder", () => {
       expect(files.existsSync(file)).toBe(false);
       return trees?.reduce((sum, tree) => sum + tree.keys, 0);
     };
-    expect(claim(sound)).toBe(keys);
+    expect(claim(intact)).toBe(keys);
     expect(files.listSync("/index/data").length).toBeGreaterThan(1);
-    for (let at = 0; at < sound.length; at++) {
-      const damaged = sound.slice();
+    for (let at = 0; at < intact.length; at++) {
+      const damaged = intact.slice();
       damaged[at] = damaged[at]! ^ (1 << (at % 8));
       expect(claim(damaged), `byte ${at}`).toBeUndefined();
-      expect(claim(sound.slice(0, at)), `truncated at ${at}`).toBeUndefined();
+      expect(claim(intact.slice(0, at)), `truncated at ${at}`).toBeUndefined();
     }
     expect(files.listSync("/index/data").filter((name) => !name.startsWith("LOCK"))).toEqual([]);
     expect(new IndexFolder(files, "/index").claim()).toBeUndefined();
@@ -101,17 +101,17 @@ test("a fuzzed TREES file is either rejected or decodes to the original trees", 
   new IndexFolder(mount, "/index").release(trees);
   fuzz({
     samples: [disk.files().get("/index/TREES")!],
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const files = new MemoryDisk(new Map([["/index/TREES", input]])).mount();
       const found = new IndexFolder(files, "/index").claim();
-      if (found !== undefined) assert.deepStrictEqual(found.map(textOf), trees.map(textOf));
+      if (found !== undefined) assert.deepStrictEqual(found.map(formatTree), trees.map(formatTree));
       return found !== undefined;
     },
   });
 });
 
-function textOf(tree: HashTree): string {
+function formatTree(tree: HashTree): string {
   const leaves = Array.from({ length: 2 ** tree.level }, (_, leaf) => tree.leaf(leaf));
   return [tree.partition.after, tree.partition.to, tree.keys, ...leaves].join();
 }

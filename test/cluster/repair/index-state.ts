@@ -10,9 +10,9 @@ const HASH_BOUND = 2 ** 48;
 const hex = (key: Uint8Array): string => Buffer.from(key).toString("hex");
 
 /** Throws if an index entry, a tree sum or a key count does not match the data engine. */
-export async function expectTrueIndex(node: EntropyNode, what: string): Promise<void> {
+export async function expectIndexMatchesData(node: EntropyNode, label: string): Promise<void> {
   const { index, data } = node;
-  expect(index.isReady, `${what}: ready`).toBe(true);
+  expect(index.isReady, `${label}: ready`).toBe(true);
   const expected = new Map<string, number>();
   const cursor = data.scan();
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -37,16 +37,16 @@ export async function expectTrueIndex(node: EntropyNode, what: string): Promise<
       found.set(hex(key), hash);
       return true;
     });
-    await node.network.until(visited);
+    await node.network.runUntil(visited);
     for (const [key, hash] of expected) {
       const offset = partition.offsetOf(positionOf(Buffer.from(key, "hex")));
       if (offset < partition.size) sums[partition.nodeOf(offset, tree.level)]! += BigInt(hash);
     }
-    expect(tree.keys, `${what}: keys of ${partition}`).toBe(keys);
+    expect(tree.keys, `${label}: keys of ${partition}`).toBe(keys);
     expect(
       Array.from(sums, (_, leaf) => tree.leaf(leaf)),
-      `${what}: leaves of ${partition}`,
+      `${label}: leaves of ${partition}`,
     ).toEqual(sums.map((sum) => Number(sum % BigInt(HASH_BOUND))));
   }
-  expect(new Map([...found].sort()), `${what}: entries`).toEqual(new Map([...expected].sort()));
+  expect(new Map([...found].sort()), `${label}: entries`).toEqual(new Map([...expected].sort()));
 }

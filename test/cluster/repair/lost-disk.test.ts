@@ -3,20 +3,25 @@
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import type { RebuildEvent } from "../../../cluster/repair/events.ts";
-import { bytes, inCluster, type SmallCluster, texts } from "../replication/small-cluster.ts";
+import {
+  bytes,
+  runInCluster,
+  type SmallCluster,
+  toSortedTexts,
+} from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 1e6, longestWriteMs: 2000 };
-const one = { consistency: { count: 1 } };
+const readOne = { consistency: { count: 1 } };
 
-function noting(events: RebuildEvent[]): (event: NodeEvent) => void {
+function collectFinishedRebuilds(events: RebuildEvent[]): (event: NodeEvent) => void {
   return (event) => {
     if (event.kind === "rebuild" && event.phase === "done") events.push(event);
   };
 }
 
 /** After this time, the nodes no longer report that they are founding a new cluster. */
-const OLD_MS = 4000;
+const FOUNDING_OVER_MS = 4000;
 
 async function writeAll(cluster: SmallCluster): Promise<void> {
   const client = cluster.client({ timeoutMs: 5000 });
@@ -31,8 +36,8 @@ function loseDisk(cluster: SmallCluster, node: string): void {
 
 test("the replicas of a new cluster become complete within 500 ms", async () => {
   const events: RebuildEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 5 }, antiEntropy, onEvent }, async () => {});
+  const onEvent = collectFinishedRebuilds(events);
+  await runInCluster({ nodes: { dc1: 5 }, antiEntropy, onEvent }, async () => {});
   expect(events.length).toBe(5);
   for (const event of events) {
     expect(event).toMatchObject({ keys: 0, isCertain: true });
@@ -42,26 +47,26 @@ test("the replicas of a new cluster become complete within 500 ms", async () => 
 
 test("a node that lost its disk leaves reads to other replicas until it is rebuilt", async () => {
   const events: RebuildEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+  const onEvent = collectFinishedRebuilds(events);
+  await runInCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
     await writeAll(cluster);
-    await cluster.sleep(OLD_MS);
+    await cluster.sleep(FOUNDING_OVER_MS);
     events.length = 0;
     const startMs = cluster.world.nowMs;
     loseDisk(cluster, "n2");
     await cluster.sleep(20);
     const client = cluster.client({ at: "n2", timeoutMs: 5000 });
     for (const key of KEYS) {
-      const { values, answeredBy } = await client.get("data", bytes(key), one);
-      expect(texts(values)).toEqual([`of ${key}`]);
+      const { values, answeredBy } = await client.get("data", bytes(key), readOne);
+      expect(toSortedTexts(values)).toEqual([`of ${key}`]);
       expect(answeredBy.primaries).not.toContain("n2");
     }
     expect(events).toEqual([]);
     await cluster.sleep(3000);
     expect(events).toMatchObject([{ keys: KEYS.length, isCertain: true }]);
     expect(events[0]!.atMs - startMs).toBeGreaterThan(antiEntropy.longestWriteMs);
-    for (const key of KEYS) expect(await cluster.held("n2", key)).toEqual([`of ${key}`]);
-    const { answeredBy } = await client.get("data", bytes(KEYS[0]!), one);
+    for (const key of KEYS) expect(await cluster.readStored("n2", key)).toEqual([`of ${key}`]);
+    const { answeredBy } = await client.get("data", bytes(KEYS[0]!), readOne);
     expect(answeredBy.primaries).toContain("n2");
     client.close();
   });
@@ -71,49 +76,53 @@ test.each([
   [1, []],
   [2, []],
   [1, ["LOCK", "lost+found", "MANIFEST.tmp"]],
-])("a WHOLE marker without data is not trusted at start %i, with %j left", async (starts, left) => {
-  const events: RebuildEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
-    await writeAll(cluster);
-    await cluster.sleep(OLD_MS);
-    events.length = 0;
-    const machine = cluster.world.machines.get("n2")!;
-    machine.kill();
-    const files = machine.disk.mount();
-    const store = "/node/keyspaces/data";
-    for (const name of files.listSync(`${store}/data`)) files.removeSync(`${store}/data/${name}`);
-    for (const name of left) files.openSync(`${store}/data/${name}`, "create").closeSync();
-    expect(files.existsSync(`${store}/WHOLE`)).toBe(true);
-    machine.disk.kill();
-    // No data can be copied yet, but a second start finds the files of a new, empty engine.
-    for (const node of ["n1", "n3"]) cluster.believe(node, false);
-    for (let start = 0; start < starts; start++) {
-      if (start > 0) machine.kill();
-      machine.start();
-      await cluster.sleep(200);
-    }
-    for (const node of ["n1", "n3"]) cluster.believe(node, true);
-    const client = cluster.client({ at: "n2", timeoutMs: 5000 });
-    const { values, answeredBy } = await client.get("data", bytes(KEYS[0]!), one);
-    client.close();
-    expect(answeredBy.primaries).not.toContain("n2");
-    expect(texts(values)).toEqual([`of ${KEYS[0]}`]);
-    await cluster.sleep(4000);
-    expect(events).toMatchObject([{ isCertain: true }]);
-    for (const key of KEYS) expect(await cluster.held("n2", key)).toEqual([`of ${key}`]);
-  });
-});
+])(
+  "a WHOLE marker without data is not trusted at start %i, with %j left",
+  async (restarts, leftoverFiles) => {
+    const events: RebuildEvent[] = [];
+    const onEvent = collectFinishedRebuilds(events);
+    await runInCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+      await writeAll(cluster);
+      await cluster.sleep(FOUNDING_OVER_MS);
+      events.length = 0;
+      const machine = cluster.world.machines.get("n2")!;
+      machine.kill();
+      const files = machine.disk.mount();
+      const store = "/node/keyspaces/data";
+      for (const name of files.listSync(`${store}/data`)) files.removeSync(`${store}/data/${name}`);
+      for (const name of leftoverFiles)
+        files.openSync(`${store}/data/${name}`, "create").closeSync();
+      expect(files.existsSync(`${store}/WHOLE`)).toBe(true);
+      machine.disk.kill();
+      // No data can be copied yet, but a second start finds the files of a new, empty engine.
+      for (const node of ["n1", "n3"]) cluster.setBelievedUp(node, false);
+      for (let start = 0; start < restarts; start++) {
+        if (start > 0) machine.kill();
+        machine.start();
+        await cluster.sleep(200);
+      }
+      for (const node of ["n1", "n3"]) cluster.setBelievedUp(node, true);
+      const client = cluster.client({ at: "n2", timeoutMs: 5000 });
+      const { values, answeredBy } = await client.get("data", bytes(KEYS[0]!), readOne);
+      client.close();
+      expect(answeredBy.primaries).not.toContain("n2");
+      expect(toSortedTexts(values)).toEqual([`of ${KEYS[0]}`]);
+      await cluster.sleep(4000);
+      expect(events).toMatchObject([{ isCertain: true }]);
+      for (const key of KEYS) expect(await cluster.readStored("n2", key)).toEqual([`of ${key}`]);
+    });
+  },
+);
 
 test("a rebuild finishes only after pulling from every replica that it needs", async () => {
   const events: RebuildEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+  const onEvent = collectFinishedRebuilds(events);
+  await runInCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
     await writeAll(cluster);
-    await cluster.sleep(OLD_MS);
+    await cluster.sleep(FOUNDING_OVER_MS);
     events.length = 0;
     cluster.world.machines.get("n3")!.kill();
-    cluster.believe("n3", false);
+    cluster.setBelievedUp("n3", false);
     loseDisk(cluster, "n2");
     await cluster.sleep(10_000);
     expect(events).toEqual([]);
@@ -123,7 +132,7 @@ test("a rebuild finishes only after pulling from every replica that it needs", a
       code: "CLUSTER_QUORUM",
     });
     cluster.world.machines.get("n3")!.start();
-    cluster.believe("n3", true);
+    cluster.setBelievedUp("n3", true);
     await cluster.sleep(1000);
     expect(events.length).toBe(1);
     expect((await client.get("data", bytes(KEYS[0]!))).values.length).toBe(1);
@@ -133,15 +142,15 @@ test("a rebuild finishes only after pulling from every replica that it needs", a
 
 test("a majority of empty nodes starts serving although the rest do not respond", async () => {
   const events: RebuildEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+  const onEvent = collectFinishedRebuilds(events);
+  await runInCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
     events.length = 0;
     cluster.world.machines.get("n3")!.kill();
     loseDisk(cluster, "n1");
     loseDisk(cluster, "n2");
     await cluster.sleep(9000);
     expect(events.length).toBe(2);
-    cluster.believe("n3", false);
+    cluster.setBelievedUp("n3", false);
     await writeAll(cluster);
   });
 });

@@ -3,12 +3,12 @@
 import { describe, expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
 import type { AntiEntropyEvent } from "../../../cluster/repair/events.ts";
-import { bytes, inCluster, type SmallCluster } from "../replication/small-cluster.ts";
+import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `key ${i}`);
 const antiEntropy = { intervalMs: 4000, confirmMs: 300 };
 
-function noting(events: AntiEntropyEvent[]): (event: NodeEvent) => void {
+function collectComparisons(events: AntiEntropyEvent[]): (event: NodeEvent) => void {
   return (event) => {
     if (event.kind === "exchange" || event.kind === "pull") events.push(event);
   };
@@ -20,10 +20,10 @@ async function writeAll(cluster: SmallCluster): Promise<void> {
   client.close();
 }
 
-async function copiesOf(cluster: SmallCluster, node: string): Promise<number> {
+async function countHeldKeys(cluster: SmallCluster, node: string): Promise<number> {
   let copies = 0;
   for (const key of KEYS) {
-    const held = await cluster.held(node, key);
+    const held = await cluster.readStored(node, key);
     if (held.length > 0) expect(held).toEqual([`of ${key}`]);
     copies += held.length;
   }
@@ -33,16 +33,16 @@ async function copiesOf(cluster: SmallCluster, node: string): Promise<number> {
 describe.each(["memory", "hashlog", "lsm"])("nodes on the %s engine", (engine) => {
   test("restore the data of a lost disk, and then have nothing more to repair", async () => {
     const events: AntiEntropyEvent[] = [];
-    const onEvent = noting(events);
-    await inCluster({ engine, nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+    const onEvent = collectComparisons(events);
+    await runInCluster({ engine, nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
       await writeAll(cluster);
-      expect(await copiesOf(cluster, "n2")).toBe(KEYS.length);
+      expect(await countHeldKeys(cluster, "n2")).toBe(KEYS.length);
       cluster.world.machines.get("n2")!.loseDisk();
       events.length = 0;
       cluster.world.machines.get("n2")!.start();
       await cluster.sleep(15_000);
       expect(events.some(({ kind, keysFetched }) => kind === "pull" && keysFetched > 0)).toBe(true);
-      expect(await copiesOf(cluster, "n2")).toBe(KEYS.length);
+      expect(await countHeldKeys(cluster, "n2")).toBe(KEYS.length);
       events.length = 0;
       await cluster.sleep(10_000);
       expect(events.length).toBeGreaterThan(10);
@@ -53,8 +53,8 @@ describe.each(["memory", "hashlog", "lsm"])("nodes on the %s engine", (engine) =
 
 test("a clean restart keeps the index, so nothing is rebuilt", async () => {
   const events: AntiEntropyEvent[] = [];
-  const onEvent = noting(events);
-  await inCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
+  const onEvent = collectComparisons(events);
+  await runInCluster({ nodes: { dc1: 3 }, antiEntropy, onEvent }, async (cluster) => {
     await writeAll(cluster);
     const machine = cluster.world.machines.get("n1")!;
     await cluster.nodes.get("n1")!.stop();

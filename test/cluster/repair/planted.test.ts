@@ -19,7 +19,11 @@ const PLANTED: readonly (readonly [string, string])[] = [
   ["entropy-coarse-wrong", "trees of different depth list only the leaves that differ"],
 ];
 
-async function failure(check: string, seed: number, planted?: string): Promise<string | undefined> {
+async function runCheck(
+  check: string,
+  seed: number,
+  planted?: string,
+): Promise<string | undefined> {
   try {
     await CHECKS[check]!(seed, planted);
     return undefined;
@@ -31,7 +35,7 @@ async function failure(check: string, seed: number, planted?: string): Promise<s
 describe("without a planted bug", () => {
   test.each(Object.keys(CHECKS))("%s", async (check) => {
     for (let seed = 1; seed <= SEEDS; seed++) {
-      expect(await failure(check, seed), `seed ${seed}`).toBeUndefined();
+      expect(await runCheck(check, seed), `seed ${seed}`).toBeUndefined();
     }
   });
 });
@@ -39,8 +43,8 @@ describe("without a planted bug", () => {
 describe("the planted bug", () => {
   test.each(PLANTED)("%s is caught by the check that %s", async (planted, check) => {
     let seed = 0;
-    let found: string | undefined;
-    while (found === undefined && seed < SEEDS) found = await failure(check, ++seed, planted);
-    expect(found, `within ${SEEDS} seeds`).toContain("AssertionError");
+    let failure: string | undefined;
+    while (failure === undefined && seed < SEEDS) failure = await runCheck(check, ++seed, planted);
+    expect(failure, `within ${SEEDS} seeds`).toContain("AssertionError");
   });
 });

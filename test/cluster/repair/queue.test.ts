@@ -2,11 +2,11 @@
 // runs, the stores hold only the keys that were deleted within the last few `graceMs`.
 
 import { expect, test } from "vitest";
-import { bytes, inCluster } from "../replication/small-cluster.ts";
+import { bytes, runInCluster } from "../replication/small-cluster.ts";
 import { isNightly } from "../simulation/run-scenario.ts";
 
-const EVERY_MS = 100;
-const LENGTH = 3;
+const WRITE_INTERVAL_MS = 100;
+const QUEUE_LENGTH = 3;
 const NODES = 3;
 
 /** The peak size of all stores together. */
@@ -15,47 +15,47 @@ interface Peak {
   bytes: number;
 }
 
-async function run(queued: number, graceMs: number, engine = "memory"): Promise<Peak> {
+async function runQueue(queued: number, graceMs: number, engine = "memory"): Promise<Peak> {
   const peak: Peak = { records: 0, bytes: 0 };
   const antiEntropy = { intervalMs: 10_000, confirmMs: 100, graceMs };
   const options = { nodes: { dc1: NODES }, antiEntropy, engine, client: { timeoutMs: 500 } };
-  await inCluster(options, async (cluster) => {
+  await runInCluster(options, async (cluster) => {
     const client = cluster.client();
     const contexts: Uint8Array[] = [];
     for (let i = 0; i < queued; i++) {
       const value = bytes(`value ${i}`.padEnd(100, "."));
       const { context } = await client.put("data", bytes(`q${i}`), value, { wantsValues: true });
       contexts.push(context!);
-      const done = i - LENGTH;
+      const done = i - QUEUE_LENGTH;
       const seen = contexts[done];
       if (seen !== undefined) await client.delete("data", bytes(`q${done}`), { context: seen });
-      const stored = cluster.stored();
+      const stored = cluster.sumStored();
       peak.records = Math.max(peak.records, stored.records);
       peak.bytes = Math.max(peak.bytes, stored.bytes);
-      await cluster.sleep(EVERY_MS);
+      await cluster.sleep(WRITE_INTERVAL_MS);
     }
     // The last write may still have been in flight to a replica.
-    peak.records = Math.max(peak.records, cluster.stored().records);
+    peak.records = Math.max(peak.records, cluster.sumStored().records);
   });
   return peak;
 }
 
 test("the space used by a queue workload does not grow over time", async () => {
   const graceMs = 1000;
-  const short = await run(60, graceMs);
-  const long = await run(180, graceMs);
+  const short = await runQueue(60, graceMs);
+  const long = await runQueue(180, graceMs);
   expect(long.records).toBeLessThan(1.3 * short.records);
   expect(long.bytes).toBeLessThan(1.3 * short.bytes);
   // A tombstone stays until the first survey, then for the grace period and a few polls.
-  expect(long.records).toBeLessThan((NODES * 3 * graceMs) / EVERY_MS);
-  expect((await run(60, 600_000)).records).toBe(60 * NODES);
+  expect(long.records).toBeLessThan((NODES * 3 * graceMs) / WRITE_INTERVAL_MS);
+  expect((await runQueue(60, 600_000)).records).toBe(60 * NODES);
 });
 
 // The same workload, for five minutes of simulated time.
 test.runIf(isNightly).each(["memory", "hashlog"])(
   "nightly: a queue of 3,000 keys on %s uses bounded space",
   async (engine) => {
-    const { records } = await run(3000, 4000, engine);
-    expect(records).toBeLessThan((NODES * 3 * 4000) / EVERY_MS);
+    const { records } = await runQueue(3000, 4000, engine);
+    expect(records).toBeLessThan((NODES * 3 * 4000) / WRITE_INTERVAL_MS);
   },
 );

@@ -7,13 +7,13 @@ import { RebuildProgress } from "../../../cluster/repair/rebuild-progress.ts";
 import type { SimulatedMachine } from "../../../cluster/simulation/world/machine.ts";
 import type { Durability } from "../../../engines/engine.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { bytes, inCluster, type SmallCluster } from "../replication/small-cluster.ts";
+import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const LONGEST_WRITE_MS = 4000;
 const STORE = "/node/keyspaces/data";
 
-interface Rebuilding {
+interface RebuildFixture {
   readonly cluster: SmallCluster;
   readonly machine: SimulatedMachine;
   /** The events of n2. */
@@ -21,18 +21,22 @@ interface Rebuilding {
 }
 
 /** Runs the script right after n2 has lost its disk. Only n1 has the keys then, and n3 is down. */
-async function afterLoss(durability: Durability, script: (it: Rebuilding) => Promise<void>) {
+async function runAfterDiskLoss(
+  durability: Durability,
+  script: (fixture: RebuildFixture) => Promise<void>,
+) {
   const events: NodeEvent[] = [];
   const scrub = { bytesPerSecond: 1e9, restMs: 500 };
   const options = {
     nodes: { dc1: 3 },
     keyspace: { durability },
     antiEntropy: { intervalMs: 1e9, longestWriteMs: LONGEST_WRITE_MS, scrub },
-    partsOf: (node: string) => (node === "n2" ? { onEvent: events.push.bind(events) } : {}),
+    getNodeOverrides: (node: string) =>
+      node === "n2" ? { onEvent: events.push.bind(events) } : {},
   };
-  await inCluster(options, async (cluster) => {
+  await runInCluster(options, async (cluster) => {
     await cluster.sleep(4000);
-    cluster.believe("n3", false);
+    cluster.setBelievedUp("n3", false);
     const client = cluster.client({ at: "n1" });
     for (const key of KEYS) await client.put("data", bytes(key), bytes(key));
     client.close();
@@ -45,10 +49,10 @@ async function afterLoss(durability: Durability, script: (it: Rebuilding) => Pro
 }
 
 const isDone = (events: readonly NodeEvent[]): boolean =>
-  events.some((it) => it.kind === "rebuild" && it.phase === "done");
+  events.some((event) => event.kind === "rebuild" && event.phase === "done");
 
 async function expectAllKeys(cluster: SmallCluster): Promise<void> {
-  for (const key of KEYS) expect(await cluster.held("n2", key)).toEqual([key]);
+  for (const key of KEYS) expect(await cluster.readStored("n2", key)).toEqual([key]);
 }
 
 const RESTARTS = [
@@ -59,35 +63,35 @@ const RESTARTS = [
 ] as const;
 
 async function restart(
-  { cluster, machine }: Rebuilding,
-  how: (typeof RESTARTS)[number][1],
+  { cluster, machine }: RebuildFixture,
+  stopMethod: (typeof RESTARTS)[number][1],
 ): Promise<void> {
-  machine[how]();
+  machine[stopMethod]();
   await cluster.sleep(200);
   machine.start();
 }
 
-describe.each(RESTARTS)("at durability %s, after %s", (durability, how) => {
+describe.each(RESTARTS)("at durability %s, after %s", (durability, stopMethod) => {
   test("a rebuild finishes even if no uptime is as long as the longest write", async () => {
-    await afterLoss(durability, async (it) => {
-      it.cluster.believe("n3", true);
-      for (let i = 0; i < 6 && !isDone(it.events); i++) {
-        await restart(it, how);
-        await it.cluster.sleep(1500);
-        if (i < 2) expect(isDone(it.events), "writes may still be in progress").toBe(false);
+    await runAfterDiskLoss(durability, async (fixture) => {
+      fixture.cluster.setBelievedUp("n3", true);
+      for (let i = 0; i < 6 && !isDone(fixture.events); i++) {
+        await restart(fixture, stopMethod);
+        await fixture.cluster.sleep(1500);
+        if (i < 2) expect(isDone(fixture.events), "writes may still be in progress").toBe(false);
       }
-      expect(isDone(it.events)).toBe(true);
-      await expectAllKeys(it.cluster);
+      expect(isDone(fixture.events)).toBe(true);
+      await expectAllKeys(fixture.cluster);
     });
   });
 
   test("partitions that were already pulled are not pulled again", async () => {
-    await afterLoss(durability, async (it) => {
-      const { cluster, events } = it;
+    await runAfterDiskLoss(durability, async (fixture) => {
+      const { cluster, events } = fixture;
       await cluster.sleep(LONGEST_WRITE_MS + 2000);
       cluster.kill("n1");
-      await restart(it, how);
-      cluster.believe("n3", true);
+      await restart(fixture, stopMethod);
+      cluster.setBelievedUp("n3", true);
       await cluster.sleep(1000);
       expect(isDone(events)).toBe(true);
       await expectAllKeys(cluster);
@@ -96,12 +100,12 @@ describe.each(RESTARTS)("at durability %s, after %s", (durability, how) => {
 });
 
 test("a power loss right after a rebuild loses none of the copied keys", async () => {
-  await afterLoss("os", async (it) => {
-    const { cluster, machine, events } = it;
+  await runAfterDiskLoss("os", async (fixture) => {
+    const { cluster, machine, events } = fixture;
     // No keys can be copied, and so none are synced, until just before the rebuild ends.
-    cluster.believe("n1", false);
+    cluster.setBelievedUp("n1", false);
     await cluster.sleep(LONGEST_WRITE_MS + 1200);
-    for (const node of ["n1", "n3"]) cluster.believe(node, true);
+    for (const node of ["n1", "n3"]) cluster.setBelievedUp(node, true);
     while (!isDone(events)) await cluster.sleep(1);
     cluster.kill("n1");
     machine.kill();
@@ -112,7 +116,7 @@ test("a power loss right after a rebuild loses none of the copied keys", async (
   });
 });
 
-const SECOND_LOSSES: [string, Durability, (it: Rebuilding) => Promise<void>][] = [
+const SECOND_LOSSES: [string, Durability, (fixture: RebuildFixture) => Promise<void>][] = [
   [
     "the disk is lost again",
     "group",
@@ -124,8 +128,8 @@ const SECOND_LOSSES: [string, Durability, (it: Rebuilding) => Promise<void>][] =
   [
     "only the data folder is emptied",
     "group",
-    async (it) => {
-      const { cluster, machine } = it;
+    async (fixture) => {
+      const { cluster, machine } = fixture;
       machine.kill();
       const files = machine.disk.mount();
       const dir = `${STORE}/data`;
@@ -135,41 +139,45 @@ const SECOND_LOSSES: [string, Durability, (it: Rebuilding) => Promise<void>][] =
       machine.start();
       // The next restart finds the files of a new, empty engine.
       await cluster.sleep(200);
-      await restart(it, "kill");
+      await restart(fixture, "kill");
     },
   ],
   [
     "the process is killed at durability memory",
     "memory",
-    async (it) => {
-      await restart(it, "stop");
-      await it.cluster.sleep(200);
-      await restart(it, "kill");
+    async (fixture) => {
+      await restart(fixture, "stop");
+      await fixture.cluster.sleep(200);
+      await restart(fixture, "kill");
     },
   ],
-  ["the scrub finds that a key is missing", "group", ({ cluster }) => cluster.lose("n2", KEYS[0]!)],
+  [
+    "the scrub finds that a key is missing",
+    "group",
+    ({ cluster }) => cluster.loseKey("n2", KEYS[0]!),
+  ],
   [
     "the scrub finds a missing key, and the node then crashes",
     "group",
-    async (it) => {
-      await it.cluster.lose("n2", KEYS[0]!);
-      await it.cluster.sleep(700);
-      await restart(it, "kill");
+    async (fixture) => {
+      await fixture.cluster.loseKey("n2", KEYS[0]!);
+      await fixture.cluster.sleep(700);
+      await restart(fixture, "kill");
     },
   ],
 ];
 
 test.each(SECOND_LOSSES)("progress is discarded if %s", async (_, durability, lose) => {
-  await afterLoss(durability, async (it) => {
-    const { cluster, events } = it;
+  await runAfterDiskLoss(durability, async (fixture) => {
+    const { cluster, events } = fixture;
     await cluster.sleep(LONGEST_WRITE_MS + 2000);
-    cluster.believe("n1", false);
-    await lose(it);
+    cluster.setBelievedUp("n1", false);
+    await lose(fixture);
     await cluster.sleep(700);
-    cluster.believe("n3", true);
+    cluster.setBelievedUp("n3", true);
     await cluster.sleep(2 * LONGEST_WRITE_MS);
     expect(isDone(events)).toBe(false);
-    cluster.believe("n1", true);
+    cluster.setBelievedUp("n1", true);
     await cluster.sleep(2000);
     expect(isDone(events)).toBe(true);
     await expectAllKeys(cluster);
@@ -194,15 +202,15 @@ describe("the progress file", () => {
   });
 
   test("is ignored if it is corrupt", () => {
-    const nothing = new RebuildProgress().encode(0);
+    const emptyFile = new RebuildProgress().encode(0);
     fuzz({
       samples: [file],
-      refusals: [],
-      takes(input) {
+      rejectionCodes: [],
+      accepts(input) {
         const read = new RebuildProgress(input);
-        const isTaken = read.waitedMs > 0;
-        expect(read.encode(read.waitedMs)).toEqual(isTaken ? file : nothing);
-        return isTaken;
+        const isAccepted = read.waitedMs > 0;
+        expect(read.encode(read.waitedMs)).toEqual(isAccepted ? file : emptyFile);
+        return isAccepted;
       },
     });
   });

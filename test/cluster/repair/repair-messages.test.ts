@@ -8,30 +8,33 @@ import {
 import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const key = new Uint8Array([1, 2, 3]);
-const none = new Uint8Array(0);
-const head = {
+const empty = new Uint8Array(0);
+const header = {
   number: 2 ** 40,
   plan: { epoch: 5, rule: 2 ** 32 - 1 },
   partition: new Partition(2 ** 32 - 9, 100),
 };
 const number = 7;
-const most = 2 ** 48 - 1;
+const maxHash = 2 ** 48 - 1;
 
 /** Each message with its encoding, which must stay compatible with nodes of other versions. */
 const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
-  [{ kind: "sums", ...head, level: 0, nodes: [0] }, "0180808080802005ffffffff0ff7ffffff0f64000100"],
   [
-    { kind: "sums", ...head, level: 20, nodes: [0, 1, 17, 2 ** 20 - 1] },
+    { kind: "sums", ...header, level: 0, nodes: [0] },
+    "0180808080802005ffffffff0ff7ffffff0f64000100",
+  ],
+  [
+    { kind: "sums", ...header, level: 20, nodes: [0, 1, 17, 2 ** 20 - 1] },
     "0180808080802005ffffffff0ff7ffffff0f641404000110eeff3f",
   ],
   [
-    { kind: "list", ...head, spans: [{ start: 0, end: 4 }] },
+    { kind: "list", ...header, spans: [{ start: 0, end: 4 }] },
     "0280808080802005ffffffff0ff7ffffff0f64010004",
   ],
   [
     {
       kind: "list",
-      ...head,
+      ...header,
       spans: [
         { start: 3, end: 4 },
         { start: 9, end: 108 },
@@ -40,25 +43,25 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
     "0280808080802005ffffffff0ff7ffffff0f640203010563",
   ],
   [
-    { kind: "look", ...head, offsets: [0, 1, 107] },
+    { kind: "look", ...header, offsets: [0, 1, 107] },
     "0380808080802005ffffffff0ff7ffffff0f640300016a",
   ],
   [
-    { kind: "fetch", ...head, keys: [key, none] },
+    { kind: "fetch", ...header, keys: [key, empty] },
     "0480808080802005ffffffff0ff7ffffff0f64020301020300",
   ],
   [
     {
       kind: "push",
-      ...head,
+      ...header,
       entries: [
-        { key, versions: none },
-        { key: none, versions: key },
+        { key, versions: empty },
+        { key: empty, versions: key },
       ],
     },
     "0580808080802005ffffffff0ff7ffffff0f640203010203000003010203",
   ],
-  [{ kind: "page", ...head, start: 107 }, "0680808080802005ffffffff0ff7ffffff0f646b"],
+  [{ kind: "page", ...header, start: 107 }, "0680808080802005ffffffff0ff7ffffff0f646b"],
   [
     {
       kind: "sumsAnswer",
@@ -66,28 +69,28 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
       level: 16,
       keys: 2 ** 40,
       completeness: "founding",
-      sums: [0, 1, most],
+      sums: [0, 1, maxHash],
     },
     "1107108080808080200203000000000000000000000001ffffffffffff",
   ],
   [
     {
       kind: "survey",
-      ...head,
+      ...header,
       isLast: true,
       tombstones: [
         { key, hash: 1 },
-        { key: none, hash: most },
+        { key: empty, hash: maxHash },
       ],
     },
     "0780808080802005ffffffff0ff7ffffff0f6401020301020300000000000100ffffffffffff",
   ],
   [
-    { kind: "survey", ...head, isLast: false, tombstones: [] },
+    { kind: "survey", ...header, isLast: false, tombstones: [] },
     "0780808080802005ffffffff0ff7ffffff0f640000",
   ],
   [
-    { kind: "drop", ...head, tombstones: [{ key, hash: most }] },
+    { kind: "drop", ...header, tombstones: [{ key, hash: maxHash }] },
     "0880808080802005ffffffff0ff7ffffff0f640103010203ffffffffffff",
   ],
   [
@@ -98,7 +101,7 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
       entries: [
         { offset: 4, hash: 1 },
         { offset: 4, hash: 2 },
-        { offset: 9, hash: most },
+        { offset: 9, hash: maxHash },
       ],
     },
     "1207808080801003040000000000010000000000000205ffffffffffff",
@@ -111,13 +114,13 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
       end: 9,
       entries: [
         { key, hash: 1 },
-        { key: none, hash: most },
+        { key: empty, hash: maxHash },
       ],
     },
     "130709020301020300000000000100ffffffffffff",
   ],
   [
-    { kind: "fetchAnswer", number, found: [key, none, "absent", "unreadable"] },
+    { kind: "fetchAnswer", number, found: [key, empty, "absent", "unreadable"] },
     "14070405010203020001",
   ],
   [{ kind: "pushAnswer", number, failed: 3 }, "150703"],
@@ -128,7 +131,7 @@ const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
       end: 9,
       entries: [
         { key, found: "absent" },
-        { key: none, found: key },
+        { key: empty, found: key },
       ],
     },
     "1607090203010203000005010203",

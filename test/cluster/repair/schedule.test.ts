@@ -9,9 +9,9 @@ const INTERVAL_MS = 10_000;
 const NODES = ["a", "b", "c"];
 
 /** Runs the schedules of three nodes, with fake exchanges that take 50 ms and repair nothing. */
-class Paces {
+class ScheduleFixture {
   readonly network = new SmallNetwork({ seed: 1 });
-  readonly begun: { by: string; peer: string; partition: Partition; at: number }[] = [];
+  readonly started: { by: string; peer: string; partition: Partition; at: number }[] = [];
   readonly schedules = new Map<string, Schedule>();
   readonly down = new Set<string>();
   partitions = splitIntoPartitions({
@@ -19,8 +19,8 @@ class Paces {
   });
   end: EndReason = "equal";
   /** The peak number of concurrent exchanges, per node ("a") and per node and peer ("a b"). */
-  readonly goingMax = new Map<string, number>();
-  readonly #going = new Map<string, number>();
+  readonly peakConcurrency = new Map<string, number>();
+  readonly #running = new Map<string, number>();
 
   constructor(nodes: readonly string[] = NODES) {
     for (const id of nodes) {
@@ -31,14 +31,21 @@ class Paces {
         getReplicas: () => NODES,
         exchange: async (peer: string, partition: Partition) => {
           const { end } = this;
-          this.begun.push({ by: id, peer, partition, at: this.network.nowMs });
+          this.started.push({ by: id, peer, partition, at: this.network.nowMs });
           this.#count(id, 1);
           this.#count(`${id} ${peer}`, 1);
           await this.network.sleep(50);
           this.#count(id, -1);
           this.#count(`${id} ${peer}`, -1);
-          const told = { theirs: undefined, durationMs: 50 };
-          return { keyspace: "data", peer, partition, end, ...createComparisonCounts(), ...told };
+          const otherFields = { theirs: undefined, durationMs: 50 };
+          return {
+            keyspace: "data",
+            peer,
+            partition,
+            end,
+            ...createComparisonCounts(),
+            ...otherFields,
+          };
         },
       };
       const schedule = new Schedule(
@@ -55,20 +62,20 @@ class Paces {
     }
   }
 
-  #count(name: string, more: number): void {
-    const going = (this.#going.get(name) ?? 0) + more;
-    this.#going.set(name, going);
-    this.goingMax.set(name, Math.max(going, this.goingMax.get(name) ?? 0));
+  #count(name: string, delta: number): void {
+    const running = (this.#running.get(name) ?? 0) + delta;
+    this.#running.set(name, running);
+    this.peakConcurrency.set(name, Math.max(running, this.peakConcurrency.get(name) ?? 0));
   }
 
   async run(ms: number): Promise<void> {
-    await this.network.until(this.network.sleep(ms));
+    await this.network.runUntil(this.network.sleep(ms));
   }
 
   /** Counts the exchanges of each pair of replicas and partition, whichever node started them. */
-  pairs(): Map<string, number> {
+  countByPair(): Map<string, number> {
     const pairs = new Map<string, number>();
-    for (const { by, peer, partition } of this.begun) {
+    for (const { by, peer, partition } of this.started) {
       const name = `${[by, peer].sort().join("-")} ${partition}`;
       pairs.set(name, (pairs.get(name) ?? 0) + 1);
     }
@@ -78,66 +85,66 @@ class Paces {
 
 describe("the anti-entropy schedule", () => {
   test("compares each partition with each other replica once per interval", async () => {
-    const paces = new Paces();
-    await paces.run(INTERVAL_MS * 1.2);
-    expect(paces.pairs().size).toBe(16 * 3);
-    paces.begun.length = 0;
-    await paces.run(INTERVAL_MS * 10);
-    for (const [pair, times] of paces.pairs()) {
+    const fixture = new ScheduleFixture();
+    await fixture.run(INTERVAL_MS * 1.2);
+    expect(fixture.countByPair().size).toBe(16 * 3);
+    fixture.started.length = 0;
+    await fixture.run(INTERVAL_MS * 10);
+    for (const [pair, times] of fixture.countByPair()) {
       expect(times, pair).toBeGreaterThanOrEqual(8);
       expect(times, pair).toBeLessThanOrEqual(12);
     }
     // Every node starts a share of the exchanges.
     for (const id of NODES) {
-      expect(paces.begun.filter(({ by }) => by === id).length).toBeGreaterThan(100);
+      expect(fixture.started.filter(({ by }) => by === id).length).toBeGreaterThan(100);
     }
-    expect(paces.goingMax.get("a")).toBe(2);
-    expect(paces.goingMax.get("a b")).toBe(1);
+    expect(fixture.peakConcurrency.get("a")).toBe(2);
+    expect(fixture.peakConcurrency.get("a b")).toBe(1);
   });
 
   test("retries a failed exchange early, and skips peers that are down", async () => {
-    const paces = new Paces();
-    paces.end = "timeout";
-    await paces.run(INTERVAL_MS * 2);
-    expect(paces.begun.length).toBeGreaterThan(16 * 3 * 5);
-    paces.end = "equal";
-    await paces.run(INTERVAL_MS);
-    paces.begun.length = 0;
-    paces.down.add("c");
-    await paces.run(INTERVAL_MS * 2);
-    expect(paces.begun.filter(({ by, peer }) => by !== "c" && peer === "c")).toEqual([]);
-    expect(paces.begun.length).toBeGreaterThan(20);
+    const fixture = new ScheduleFixture();
+    fixture.end = "timeout";
+    await fixture.run(INTERVAL_MS * 2);
+    expect(fixture.started.length).toBeGreaterThan(16 * 3 * 5);
+    fixture.end = "equal";
+    await fixture.run(INTERVAL_MS);
+    fixture.started.length = 0;
+    fixture.down.add("c");
+    await fixture.run(INTERVAL_MS * 2);
+    expect(fixture.started.filter(({ by, peer }) => by !== "c" && peer === "c")).toEqual([]);
+    expect(fixture.started.length).toBeGreaterThan(20);
   });
 
   test("expedites all exchanges with a peer, even those the peer would start", async () => {
-    const paces = new Paces();
-    await paces.run(INTERVAL_MS * 2);
-    paces.begun.length = 0;
-    paces.schedules.get("a")!.expedite("c");
-    await paces.run(50 * 17);
-    const hurried = paces.begun.filter(({ by, peer }) => by === "a" && peer === "c");
-    expect(new Set(hurried.map(({ partition }) => String(partition))).size).toBe(16);
-    await paces.run(INTERVAL_MS * 5);
-    const later = paces.begun.filter(({ by, peer, at }) => {
+    const fixture = new ScheduleFixture();
+    await fixture.run(INTERVAL_MS * 2);
+    fixture.started.length = 0;
+    fixture.schedules.get("a")!.expedite("c");
+    await fixture.run(50 * 17);
+    const expedited = fixture.started.filter(({ by, peer }) => by === "a" && peer === "c");
+    expect(new Set(expedited.map(({ partition }) => String(partition))).size).toBe(16);
+    await fixture.run(INTERVAL_MS * 5);
+    const later = fixture.started.filter(({ by, peer, at }) => {
       return by === "a" && peer === "c" && at > INTERVAL_MS * 2 + 2000;
     });
     expect(new Set(later.map(({ partition }) => String(partition))).size).toBeLessThan(16);
   });
 
   test("follows a change of partitions, and starts no exchange after stop", async () => {
-    const paces = new Paces(["a"]);
-    await paces.run(INTERVAL_MS);
-    paces.partitions = splitIntoPartitions({ tokens: Uint32Array.of(5, 7) });
-    paces.schedules.get("a")!.refresh();
-    paces.begun.length = 0;
-    await paces.run(INTERVAL_MS * 3);
-    const names = new Set(paces.begun.map(({ partition }) => String(partition)));
+    const fixture = new ScheduleFixture(["a"]);
+    await fixture.run(INTERVAL_MS);
+    fixture.partitions = splitIntoPartitions({ tokens: Uint32Array.of(5, 7) });
+    fixture.schedules.get("a")!.refresh();
+    fixture.started.length = 0;
+    await fixture.run(INTERVAL_MS * 3);
+    const names = new Set(fixture.started.map(({ partition }) => String(partition)));
     expect([...names].every((name) => name === "(7, 5]" || name === "(5, 7]")).toBe(true);
     expect(names.size).toBeGreaterThan(0);
-    paces.schedules.get("a")!.stop();
-    await paces.run(1000);
-    paces.begun.length = 0;
-    await paces.run(INTERVAL_MS * 3);
-    expect(paces.begun).toEqual([]);
+    fixture.schedules.get("a")!.stop();
+    await fixture.run(1000);
+    fixture.started.length = 0;
+    await fixture.run(INTERVAL_MS * 3);
+    expect(fixture.started).toEqual([]);
   });
 });

@@ -5,18 +5,21 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bytes, type EntropyNode, SmallNetwork } from "./small-network.ts";
 
-const text = (key: Uint8Array | undefined): string | undefined =>
+const toText = (key: Uint8Array | undefined): string | undefined =>
   key && Buffer.from(key).toString();
 
-function scrubOf(
+function createScrub(
   node: EntropyNode,
   { bytesPerSecond = 1e9, after }: { bytesPerSecond?: number; after?: Uint8Array } = {},
 ): { scrub: Scrub; findings: string[] } {
   const findings: string[] = [];
   const { runtime, data, index, versions } = node;
-  const onFinding = (it: Finding): void => {
-    const where = it.kind === "damaged" ? `${text(it.after)} ${text(it.to)}` : text(it.key);
-    findings.push(`${it.kind} ${where}`);
+  const onFinding = (finding: Finding): void => {
+    const where =
+      finding.kind === "damaged"
+        ? `${toText(finding.after)} ${toText(finding.to)}`
+        : toText(finding.key);
+    findings.push(`${finding.kind} ${where}`);
   };
   const scrub = new Scrub(
     {
@@ -32,31 +35,31 @@ function scrubOf(
   return { scrub, findings };
 }
 
-async function filled(options: { engine?: string; seed: number }, keys = 800) {
+async function openFilledNode(options: { engine?: string; seed: number }, keys = 800) {
   const network = new SmallNetwork(options);
   const node = await network.open("a");
   for (let i = 0; i < keys; i++) await node.put(`k${String(i).padStart(4, "0")}`, `v${i}`);
-  await network.ready(node);
+  await network.waitUntilReady(node);
   return { network, node };
 }
 
 describe.each(["memory", "lsm", "hashlog"])("a scrub on the %s engine", (engine) => {
   test("finds nothing in an intact store, even during concurrent writes", async () => {
-    const { network, node } = await filled({ engine, seed: 1 });
-    const { scrub, findings } = scrubOf(node, { bytesPerSecond: 20_000 });
+    const { network, node } = await openFilledNode({ engine, seed: 1 });
+    const { scrub, findings } = createScrub(node, { bytesPerSecond: 20_000 });
     const round = scrub.round();
-    let isOver = false;
+    let isScrubDone = false;
     const writes = (async () => {
       const random = new Random(1);
-      while (!isOver) {
+      while (!isScrubDone) {
         const key = `k${String(random.nextBelow(1000)).padStart(4, "0")}`;
         await (random.nextBelow(4) === 0 ? node.remove(key) : node.put(key, "w"));
         await network.sleep(1);
       }
     })();
-    const report = await network.until(round);
-    isOver = true;
-    await network.until(writes);
+    const report = await network.runUntil(round);
+    isScrubDone = true;
+    await network.runUntil(writes);
     expect(findings).toEqual([]);
     expect(report.isWhole).toBe(true);
     expect(report.records).toBeGreaterThan(400);
@@ -64,29 +67,29 @@ describe.each(["memory", "lsm", "hashlog"])("a scrub on the %s engine", (engine)
   });
 
   test("finds malformed, changed and missing records", async () => {
-    const { network, node } = await filled({ engine, seed: 2 });
+    const { network, node } = await openFilledNode({ engine, seed: 2 });
     // Write directly to the engine, bypassing the index, as corruption would.
     await node.data.put(bytes("k0005"), Buffer.from([0, 9, 9, 9]));
     await node.data.put(bytes("k0400"), (await node.data.get(bytes("k0007")))!);
     await node.data.delete(bytes("k0600"));
     await node.data.put(bytes("stray"), (await node.data.get(bytes("k0001")))!);
-    const { scrub, findings } = scrubOf(node);
-    const report = await network.until(scrub.round());
+    const { scrub, findings } = createScrub(node);
+    const report = await network.runUntil(scrub.round());
     expect(findings.sort()).toEqual([
       ...["lost k0600", "malformed k0005", "other-hash k0400", "other-hash stray"],
     ]);
     expect(report).toMatchObject({ findings: 4, isWhole: true, records: 800 });
     for (const key of ["k0400", "k0600", "stray"]) node.index.doubt(bytes(key));
-    await network.ready(node);
+    await network.waitUntilReady(node);
     findings.length = 0;
-    await network.until(scrub.round());
+    await network.runUntil(scrub.round());
     expect(findings).toEqual(["malformed k0005"]);
   });
 });
 
 describe("a scrub", () => {
   test("does not mistake a concurrent write for corruption", async () => {
-    const { network, node } = await filled({ seed: 5 }, 100);
+    const { network, node } = await openFilledNode({ seed: 5 }, 100);
     const older = (await node.data.get(bytes("k0001")))!;
     const { runtime, data, index } = node;
     const findings: Finding[] = [];
@@ -103,7 +106,7 @@ describe("a scrub", () => {
       },
       onFinding: (finding) => findings.push(finding),
     });
-    await network.until(scrub.round());
+    await network.runUntil(scrub.round());
     expect(checked).toBe(100);
     expect(findings).toEqual([]);
   });
@@ -113,13 +116,13 @@ describe("a scrub", () => {
     const network = new SmallNetwork({ seed: 3, engine: "hashlog", durability: "group" });
     let node = await network.open("a", disk);
     for (let i = 0; i < 500; i++) await node.put(`k${String(i).padStart(4, "0")}`, "v".repeat(400));
-    await network.until(node.stop());
+    await network.runUntil(node.stop());
     node = await network.open("a", disk);
-    await network.ready(node);
-    const rotten = disk.rot(new Random(3), 12, "/data/");
-    expect(rotten.length).toBe(12);
-    const { scrub, findings } = scrubOf(node);
-    const report = await network.until(scrub.round());
+    await network.waitUntilReady(node);
+    const corrupted = disk.rot(new Random(3), 12, "/data/");
+    expect(corrupted.length).toBe(12);
+    const { scrub, findings } = createScrub(node);
+    const report = await network.runUntil(scrub.round());
     expect(report.records).toBe(500);
     expect(report.isWhole).toBe(true);
     expect(findings.length).toBeGreaterThan(5);
@@ -133,20 +136,20 @@ describe("a scrub", () => {
   });
 
   test("stays within its byte budget, and resumes from its last position", async () => {
-    const { network, node } = await filled({ seed: 4 });
-    const { scrub } = scrubOf(node, { bytesPerSecond: 3000 });
+    const { network, node } = await openFilledNode({ seed: 4 });
+    const { scrub } = createScrub(node, { bytesPerSecond: 3000 });
     const startMs = network.nowMs;
     const round = scrub.round();
-    await network.until(network.sleep(2000));
+    await network.runUntil(network.sleep(2000));
     scrub.stop();
-    const part = await network.until(round);
+    const part = await network.runUntil(round);
     expect(part.isWhole).toBe(false);
     expect(part.records).toBeLessThan(800);
     expect(part.bytes).toBeLessThan(3000 * ((network.nowMs - startMs) / 1000 + 1) + 15_000);
-    const { scrub: next } = scrubOf(node, { after: scrub.position! });
-    const rest = await network.until(next.round());
+    const { scrub: next } = createScrub(node, { after: scrub.position! });
+    const rest = await network.runUntil(next.round());
     expect(part.records + rest.records).toBe(800);
     expect(next.position).toBeUndefined();
-    expect((await network.until(next.round())).records).toBe(800);
+    expect((await network.runUntil(next.round())).records).toBe(800);
   });
 });

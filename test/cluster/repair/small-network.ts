@@ -20,7 +20,7 @@ import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { lateEngine } from "./late-engine.ts";
+import { createDelayedEngine } from "./delayed-engine.ts";
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -29,7 +29,7 @@ export interface NetworkOptions {
   /** The probability that a datagram is dropped, from 0 to 1. */
   readonly loss?: number;
   /** The probability that a datagram is duplicated, from 0 to 1. */
-  readonly doubles?: number;
+  readonly duplication?: number;
   readonly delayMaxMs?: number;
   readonly planted?: string;
   readonly policy?: PolicyName;
@@ -39,7 +39,7 @@ export interface NetworkOptions {
   readonly durability?: Durability;
   readonly bytesPerSecond?: number;
   /** Whether the engine of the index delays its reads and writes. */
-  readonly isLate?: boolean;
+  readonly isIndexDelayed?: boolean;
 }
 
 const TOKENS = [2 ** 30, 2 ** 31, 3 * 2 ** 30, 2 ** 32 - 5];
@@ -93,8 +93,8 @@ export class SmallNetwork {
 
   /** Delivers a payload after a random delay. The payload may be dropped or duplicated. */
   send(from: NodeId, to: NodeId, payload: Uint8Array): void {
-    const { loss = 0, doubles = 0, delayMaxMs = 10 } = this.#options;
-    const times = 1 + (this.random.nextDouble() < doubles ? 1 : 0);
+    const { loss = 0, duplication = 0, delayMaxMs = 10 } = this.#options;
+    const times = 1 + (this.random.nextDouble() < duplication ? 1 : 0);
     for (let i = 0; i < times; i++) {
       if (this.random.nextDouble() < loss) continue;
       this.scheduler.schedule(this.random.nextDouble() * delayMaxMs * 1000, () => {
@@ -118,15 +118,15 @@ export class SmallNetwork {
    * Runs the scheduler until `work` settles, and returns its result. Also rethrows the first error
    * of any background task.
    */
-  async until<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {
+  async runUntil<T>(work: Promise<T>, limitMs = 3_600_000): Promise<T> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined;
     work.then(
       (value) => (outcome = { value }),
       (error: unknown) => (outcome = { error }),
     );
     this.scheduler.schedule(0, () => {});
-    const isOver = (): boolean => outcome !== undefined || this.errors.length > 0;
-    await this.scheduler.run(this.scheduler.nowUs + limitMs * 1000, isOver);
+    const isFinished = (): boolean => outcome !== undefined || this.errors.length > 0;
+    await this.scheduler.run(this.scheduler.nowUs + limitMs * 1000, isFinished);
     if (this.errors.length > 0) throw this.errors[0];
     if (outcome === undefined)
       throw new Error(`seed ${this.#options.seed}: the work did not finish within the time limit`);
@@ -140,14 +140,16 @@ export class SmallNetwork {
   }
 
   /** Runs the scheduler until the index and all hash trees of the node are built. */
-  async ready(node: EntropyNode): Promise<void> {
-    for (let i = 0; i < 10_000 && !isReady(node); i++) await this.until(this.sleep(1));
+  async waitUntilReady(node: EntropyNode): Promise<void> {
+    for (let i = 0; i < 10_000 && !isReady(node); i++) await this.runUntil(this.sleep(1));
     if (!isReady(node)) throw new Error(`seed ${this.#options.seed}: ${node.id} is not ready`);
   }
 }
 
 function isReady({ index }: EntropyNode): boolean {
-  return index.isReady && index.partitions.every((it) => index.treeOf(it) !== undefined);
+  return (
+    index.isReady && index.partitions.every((partition) => index.treeOf(partition) !== undefined)
+  );
 }
 
 /** Runs an exchange between two nodes for each partition in turn, and returns the events. */
@@ -158,7 +160,7 @@ export async function exchangeAll(
 ): Promise<AntiEntropyEvent[]> {
   const first = network.events.length;
   for (const partition of network.partitions) {
-    await network.until(from.entropy.compare("exchange", to, partition));
+    await network.runUntil(from.entropy.compare("exchange", to, partition));
   }
   return network.events.slice(first);
 }
@@ -238,12 +240,12 @@ export class EntropyNode {
     );
     const folder = new IndexFolder(fileSystem, "/index");
     const saved = folder.claim();
-    const prompt = await module.open(
+    const undelayed = await module.open(
       completeOptions({ ...common, dir: folder.engineDir, durability: "memory" }),
     );
-    const indexEngine = network.options.isLate
-      ? lateEngine(prompt, network.random.split("late"), (ms) => network.sleep(ms))
-      : prompt;
+    const indexEngine = network.options.isIndexDelayed
+      ? createDelayedEngine(undelayed, network.random.split("late"), (ms) => network.sleep(ms))
+      : undelayed;
     const epochs = new ActorEpochs({
       files: fileSystem,
       dir: "/epochs",
@@ -288,14 +290,14 @@ export class EntropyNode {
 
   merge(key: Uint8Array, set: Uint8Array): Promise<void> {
     this.merges++;
-    const isUnseen = this.runtime.probes.isPlanted("entropy-repair-unseen");
+    const skipsIndex = this.runtime.probes.isPlanted("entropy-repair-unseen");
     return this.change(
       key,
       (stored) => {
         const result = this.versions.apply(stored, set, this.runtime.clock.wallMs());
         return result.isChanged ? result.record : undefined;
       },
-      isUnseen,
+      skipsIndex,
     );
   }
 
@@ -311,7 +313,7 @@ export class EntropyNode {
   async change(
     key: Uint8Array,
     change: (stored: Uint8Array | undefined) => Uint8Array | undefined | null,
-    isUnseen = false,
+    skipsIndex = false,
   ): Promise<void> {
     const text = Buffer.from(key).toString("latin1");
     const before = this.#locks.get(text);
@@ -327,7 +329,7 @@ export class EntropyNode {
       const done = record === null ? this.data.delete(key) : this.data.put(key, record);
       written = done === undefined ? undefined : Promise.resolve(done);
       written?.catch(() => {});
-      if (!isUnseen) this.index.stored(key, stored, record ?? undefined, done);
+      if (!skipsIndex) this.index.stored(key, stored, record ?? undefined, done);
     } finally {
       if (this.#locks.get(text) === held) this.#locks.delete(text);
       release();
@@ -336,7 +338,7 @@ export class EntropyNode {
   }
 
   /** Returns every key with its stored versions, in hex. */
-  async contents(): Promise<Map<string, string>> {
+  async readContents(): Promise<Map<string, string>> {
     const found = new Map<string, string>();
     const cursor = this.data.scan();
     for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {

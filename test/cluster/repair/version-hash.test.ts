@@ -21,7 +21,7 @@ const KEY = bytes("k7");
 const HASH_BOUND = 2 ** 48;
 
 /** Returns the version sets of one key on three replicas, after random writes and merges. */
-function randomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
+function createRandomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
   const empty: DvvSet = { entries: [], anonymous: [] };
   const replicas: DvvSet[] = Array.from({ length: 3 }, () => empty);
   const writes = 1 + random.nextBelow(8);
@@ -50,7 +50,7 @@ describe.each(POLICIES)("%s", (name) => {
     const policy = createPolicy(name);
     let [equal, different] = [0, 0];
     for (let seed = 1; seed <= 1500; seed++) {
-      const sets = randomSets(policy, new Random(seed));
+      const sets = createRandomSets(policy, new Random(seed));
       sets.push(policy.merge(sets[0]!, sets[1]!), policy.merge(sets[1]!, sets[0]!));
       const hashes = sets.map((set) => computeVersionsHash(KEY, policy.encode(set)));
       for (let i = 0; i < sets.length; i++) {
@@ -69,16 +69,16 @@ describe.each(POLICIES)("%s", (name) => {
 
   test("the remembered IDs of overwritten requests do not affect the hash", () => {
     const policy = createPolicy(name);
-    const forgetful = createPolicy(name, { requestMemory: 0 });
+    const noMemoryPolicy = createPolicy(name, { requestMemory: 0 });
     let shorter = 0;
     for (let seed = 1; seed <= 300; seed++) {
-      for (const set of randomSets(policy, new Random(seed))) {
-        const whole = policy.encode(set);
-        const trimmed = forgetful.encode(forgetful.merge(set, set));
+      for (const set of createRandomSets(policy, new Random(seed))) {
+        const untrimmed = policy.encode(set);
+        const trimmed = noMemoryPolicy.encode(noMemoryPolicy.merge(set, set));
         expect(computeVersionsHash(KEY, trimmed), `seed ${seed}`).toBe(
-          computeVersionsHash(KEY, whole),
+          computeVersionsHash(KEY, untrimmed),
         );
-        if (trimmed.length < whole.length) shorter++;
+        if (trimmed.length < untrimmed.length) shorter++;
       }
     }
     expect(shorter).toBeGreaterThan(100);
@@ -87,7 +87,7 @@ describe.each(POLICIES)("%s", (name) => {
   test("a merge changes the hash exactly when it changes the version set", () => {
     const policy = createPolicy(name);
     for (let seed = 1; seed <= 500; seed++) {
-      const [a, b] = randomSets(policy, new Random(seed));
+      const [a, b] = createRandomSets(policy, new Random(seed));
       const merged = policy.merge(a!, b!);
       const before = computeVersionsHash(KEY, policy.encode(a!));
       const after = computeVersionsHash(KEY, policy.encode(merged));
@@ -124,7 +124,7 @@ describe.each(POLICIES)("%s", (name) => {
 
   test("a truncated encoding, or one with trailing bytes, is rejected", () => {
     const policy = createPolicy(name);
-    const set = policy.encode(randomSets(policy, new Random(4))[0]!);
+    const set = policy.encode(createRandomSets(policy, new Random(4))[0]!);
     const error = expect.objectContaining({ code: "VERSION_STATE" });
     for (let end = 0; end < set.length; end++) {
       expect(() => computeVersionsHash(KEY, set.subarray(0, end))).toThrow(error);
@@ -144,8 +144,8 @@ describe("the hash of a record", () => {
   const set = policy.encode((written as { set: DvvSet }).set);
 
   test("equals the hash of its version set, regardless of the replica's own epoch", () => {
-    for (const own of [[0], [9], [0x80, 0x01]]) {
-      expect(computeRecordHash(KEY, new Uint8Array([...own, ...set]))).toBe(
+    for (const epochPrefix of [[0], [9], [0x80, 0x01]]) {
+      expect(computeRecordHash(KEY, new Uint8Array([...epochPrefix, ...set]))).toBe(
         computeVersionsHash(KEY, set),
       );
     }

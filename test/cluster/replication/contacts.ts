@@ -4,24 +4,24 @@ import { createKeyspace, type Keyspace } from "../../../cluster/keyspace.ts";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
 import type { ReplicationRule } from "../../../cluster/ring/ring.ts";
 
-export function keyspaceOf(replicas: ReplicationRule): Keyspace {
+export function createUsersKeyspace(replicas: ReplicationRule): Keyspace {
   return createKeyspace({ name: "users", replicas });
 }
 
-export function primary(node: string, dc = "a"): Contact {
+export function createPrimary(node: string, dc = "a"): Contact {
   return { node, dc, role: "primary" };
 }
 
-export function fallback(node: string, dc = "a"): Contact {
+export function createFallback(node: string, dc = "a"): Contact {
   return { node, dc, role: "fallback", standsInFor: "gone" };
 }
 
-export function pending(node: string, dc = "a"): Contact {
+export function createPending(node: string, dc = "a"): Contact {
   return { node, dc, role: "pending" };
 }
 
 /** Returns a requirement for this many nodes, primaries, and nodes per data centre. */
-export function need(
+export function createQuorum(
   nodes: number,
   primaries = 0,
   perDc: QuorumRequirement["perDc"] = [],

@@ -38,7 +38,10 @@ test("flipping any input bit changes the digest, and all 53 digest bits are used
 
 describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
   /** Returns the version sets of three replicas after random writes, some with a read context. */
-  function replicasOf(seed: number): { policy: ReturnType<typeof createPolicy>; sets: DvvSet[] } {
+  function createReplicaSets(seed: number): {
+    policy: ReturnType<typeof createPolicy>;
+    sets: DvvSet[];
+  } {
     const random = new Random(seed);
     const policy = createPolicy(name);
     const sets: (DvvSet | undefined)[] = [undefined, undefined, undefined];
@@ -56,7 +59,7 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
   test("replicas have the same digest regardless of the merge order", () => {
     let differed = 0;
     for (let seed = 0; seed < RUNS; seed++) {
-      const { policy, sets } = replicasOf(seed);
+      const { policy, sets } = createReplicaSets(seed);
       const orders = [
         [0, 1, 2],
         [0, 2, 1],
@@ -72,8 +75,8 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
       );
       expect(new Set(digests).size, `seed ${seed}`).toBe(1);
       // Encoding and decoding the sets before the merge does not change the digest either.
-      const travelled = sets.map((set) => policy.decode(policy.encode(set)));
-      const [a, b, c] = travelled;
+      const roundTripped = sets.map((set) => policy.decode(policy.encode(set)));
+      const [a, b, c] = roundTripped;
       const again = policy.encode(policy.merge(a!, policy.merge(b!, c!)));
       expect(computeVersionsDigest(again), `seed ${seed}`).toBe(digests[0]);
       for (const set of sets)

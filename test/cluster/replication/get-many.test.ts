@@ -9,7 +9,7 @@ test("a multi-get returns a per-key error for each value that does not fit", () 
   const policy = createPolicy("dvv");
   const request = { client: 1, number: 1 };
   const actor = { node: "n1", epoch: 1 };
-  const setOf = (bytes: number): Uint8Array => {
+  const createEncodedSet = (bytes: number): Uint8Array => {
     const written = policy.update(undefined, {
       value: new Uint8Array(bytes),
       request,
@@ -21,18 +21,18 @@ test("a multi-get returns a per-key error for each value that does not fit", () 
   };
   const keys = Array.from({ length: 40 }, (_, i) => Uint8Array.of(i));
   let isDone = false;
-  const many = new MultiGetCollector(keys, () => {
+  const collector = new MultiGetCollector(keys, () => {
     isDone = true;
   });
-  const large = setOf(8 * MIB - 1);
-  const small = setOf(1);
+  const large = createEncodedSet(8 * MIB - 1);
+  const small = createEncodedSet(1);
   keys.forEach((key, attempt) => {
     const answeredBy = () => ({ primaries: ["n1"], fallbacks: [], dcs: ["dc1"] });
     const read = { parts: { key, attempt }, answeredBy, local: { policy } };
-    many.readDone(read as unknown as ReadRequest, attempt === 39 ? small : large);
+    collector.readDone(read as unknown as ReadRequest, attempt === 39 ? small : large);
   });
   expect(isDone).toBe(true);
-  const { entries, error } = many.createResponse(1);
+  const { entries, error } = collector.createResponse(1);
   expect(error).toBeUndefined();
   expect(entries.map((entry) => entry.error?.code)).toEqual([
     ...Array(28).fill(undefined),

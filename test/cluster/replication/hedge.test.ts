@@ -5,19 +5,19 @@ import { Random } from "../../../workloads/random.ts";
 
 const WINDOW = 1024;
 
-function recorded(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {
+function createBudget(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {
   const budget = new HedgeBudget(options);
   for (const latencyMs of latenciesMs) budget.record(latencyMs);
   return budget;
 }
 
-function times(count: number, latencyMs: number): number[] {
+function repeatLatency(count: number, latencyMs: number): number[] {
   return new Array<number>(count).fill(latencyMs);
 }
 
 describe("the hedge delay", () => {
   test("is undefined until 100 requests have been recorded", () => {
-    const budget = recorded({ delayMaxMs: 100 }, times(99, 10));
+    const budget = createBudget({ delayMaxMs: 100 }, repeatLatency(99, 10));
     expect(budget.getDelayMs()).toBeUndefined();
     budget.record(10);
     expect(budget.getDelayMs()).toBeGreaterThan(10);
@@ -32,7 +32,7 @@ describe("the hedge delay", () => {
         // The mean rises over time, so latencies from outside the window would skew the result.
         return (1 + (i >> 10)) * -Math.log(1 - random.nextDouble()) * 20;
       });
-      const budget = recorded({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
+      const budget = createBudget({ quantile: q, delayMinMs: 0, delayMaxMs: 1e9 }, latencies);
       const window = latencies.slice(-WINDOW).sort((a, b) => a - b);
       const exact = window[Math.ceil(q * WINDOW) - 1]!;
       const delayMs = budget.getDelayMs()!;
@@ -42,32 +42,37 @@ describe("the hedge delay", () => {
   );
 
   test("adapts to new latencies, even after it has been computed", () => {
-    const budget = recorded({ delayMaxMs: 1000 }, times(WINDOW, 10));
+    const budget = createBudget({ delayMaxMs: 1000 }, repeatLatency(WINDOW, 10));
     expect(budget.getDelayMs()).toBeLessThan(12);
-    for (const latencyMs of times(WINDOW, 100)) {
+    for (const latencyMs of repeatLatency(WINDOW, 100)) {
       budget.record(latencyMs);
       budget.getDelayMs();
     }
     expect(budget.getDelayMs()).toBeGreaterThan(100);
-    for (const latencyMs of times(WINDOW, 3)) budget.record(latencyMs);
+    for (const latencyMs of repeatLatency(WINDOW, 3)) budget.record(latencyMs);
     expect(budget.getDelayMs()).toBeLessThan(4);
   });
 
   test("is at least delayMinMs, and undefined above delayMaxMs", () => {
     const options = { delayMinMs: 2, delayMaxMs: 50 };
-    expect(recorded(options, times(200, 0)).getDelayMs()).toBe(2);
-    expect(recorded(options, times(200, 0.2)).getDelayMs()).toBe(2);
-    expect(recorded(options, times(200, 40)).getDelayMs()).toBeLessThan(46);
-    expect(recorded(options, times(200, 51)).getDelayMs()).toBeUndefined();
+    expect(createBudget(options, repeatLatency(200, 0)).getDelayMs()).toBe(2);
+    expect(createBudget(options, repeatLatency(200, 0.2)).getDelayMs()).toBe(2);
+    expect(createBudget(options, repeatLatency(200, 40)).getDelayMs()).toBeLessThan(46);
+    expect(createBudget(options, repeatLatency(200, 51)).getDelayMs()).toBeUndefined();
     // Three slow requests in 200 exceed 1% and so move the 99th percentile; one does not.
-    expect(recorded(options, [...times(197, 1), 900, 900, 900]).getDelayMs()).toBeUndefined();
-    expect(recorded(options, [...times(199, 1), 900]).getDelayMs()).toBe(2);
+    expect(
+      createBudget(options, [...repeatLatency(197, 1), 900, 900, 900]).getDelayMs(),
+    ).toBeUndefined();
+    expect(createBudget(options, [...repeatLatency(199, 1), 900]).getDelayMs()).toBe(2);
   });
 
   test("accepts extremely large and small latencies", () => {
-    const budget = recorded({ delayMaxMs: Number.MAX_VALUE }, times(200, Number.MAX_VALUE));
+    const budget = createBudget(
+      { delayMaxMs: Number.MAX_VALUE },
+      repeatLatency(200, Number.MAX_VALUE),
+    );
     expect(budget.getDelayMs()).toBeGreaterThan(1e7);
-    for (const latencyMs of times(WINDOW, 1e-9)) budget.record(latencyMs);
+    for (const latencyMs of repeatLatency(WINDOW, 1e-9)) budget.record(latencyMs);
     expect(budget.getDelayMs()).toBe(1);
   });
 });
@@ -89,14 +94,14 @@ describe("the hedge budget", () => {
   test("starts empty, and accumulates at most ten hedges", () => {
     const budget = new HedgeBudget({ delayMaxMs: 10 });
     expect(budget.tryHedge()).toBe(false);
-    for (const latencyMs of times(10_000, 1)) budget.record(latencyMs);
+    for (const latencyMs of repeatLatency(10_000, 1)) budget.record(latencyMs);
     const taken = Array.from({ length: 12 }, () => budget.tryHedge());
     expect(taken).toEqual([...new Array(10).fill(true), false, false]);
   });
 });
 
 test("out-of-range settings and latencies fail an assertion", () => {
-  const wrong: Partial<HedgeOptions>[] = [
+  const invalidOptions: Partial<HedgeOptions>[] = [
     { sharePercentMax: 0 },
     { sharePercentMax: 101 },
     { quantile: 0 },
@@ -105,7 +110,7 @@ test("out-of-range settings and latencies fail an assertion", () => {
     { delayMinMs: 11 },
     { delayMaxMs: Number.NaN },
   ];
-  for (const options of wrong) {
+  for (const options of invalidOptions) {
     expect(() => new HedgeBudget({ delayMaxMs: 10, ...options })).toThrow(AssertionError);
   }
   expect(() => new HedgeBudget({ delayMaxMs: 10 }).record(-1)).toThrow("must not be negative");

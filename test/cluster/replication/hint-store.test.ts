@@ -23,7 +23,7 @@ import { bytes } from "./small-cluster.ts";
 
 const clock = { now: 0, nowMs: () => clock.now, wallMs: () => 1e12 + clock.now };
 const probes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
-const nothing = (): void => {};
+const storeNothing = (): void => {};
 
 async function open(disk: MemoryDisk, settings: Partial<HintLimits> = {}): Promise<HintStore> {
   const module = await loadEngine("memory");
@@ -33,14 +33,14 @@ async function open(disk: MemoryDisk, settings: Partial<HintLimits> = {}): Promi
   return hints;
 }
 
-const hintOf = (key: string, target = "n2"): Hint => ({
+const createHint = (key: string, target = "n2"): Hint => ({
   target,
   keyspace: "data",
   key: bytes(key),
 });
-const waiting = (hints: HintStore, target = "n2"): PendingHint[] =>
+const listPending = (hints: HintStore, target = "n2"): PendingHint[] =>
   [...hints.iteratePending(target)].filter((hint) => hint !== undefined);
-const names = (found: readonly PendingHint[]): string[] =>
+const listKeys = (found: readonly PendingHint[]): string[] =>
   found.map(({ key }) => Buffer.from(key).toString());
 
 test("hints are listed oldest first, even after being stored again or a restart", async () => {
@@ -48,43 +48,43 @@ test("hints are listed oldest first, even after being stored again or a restart"
   const first = await open(disk, { windowMs: 100 });
   for (const key of ["c", "a", "/b", "a"]) {
     clock.now += 10;
-    await first.add(hintOf(key), 7, nothing);
+    await first.add(createHint(key), 7, storeNothing);
   }
-  expect(names(waiting(first))).toEqual(["c", "a", "/b"]);
-  const bytesOf = "n2data/".length * 3 + "ca/b".length + 3 * 7;
-  const account = { stored: 4, superseded: 1, pending: 3, bytes: bytesOf };
-  expect(first.sumCounters()).toEqual({ ...ZERO_HINT_COUNTERS, ...account });
+  expect(listKeys(listPending(first))).toEqual(["c", "a", "/b"]);
+  const totalBytes = "n2data/".length * 3 + "ca/b".length + 3 * 7;
+  const counters = { stored: 4, superseded: 1, pending: 3, bytes: totalBytes };
+  expect(first.sumCounters()).toEqual({ ...ZERO_HINT_COUNTERS, ...counters });
   disk.kill();
   const hints = await open(disk, { windowMs: 100 });
-  expect(names(waiting(hints))).toEqual(["c", "a", "/b"]);
+  expect(listKeys(listPending(hints))).toEqual(["c", "a", "/b"]);
   expect(hints.sumCounters()).toEqual({
     ...ZERO_HINT_COUNTERS,
     stored: 3,
     pending: 3,
-    bytes: bytesOf,
+    bytes: totalBytes,
   });
   // The window of each hint began when the hint was first stored.
   expect(hints.isOverdue("n2")).toBe(false);
   clock.now += 75;
   expect(hints.isOverdue("n2")).toBe(true);
-  expect(waiting(hints).map(({ isOverdue }) => isOverdue)).toEqual([true, false, false]);
+  expect(listPending(hints).map(({ isOverdue }) => isOverdue)).toEqual([true, false, false]);
 });
 
 test("a hint that is stored again during its delivery is not removed", async () => {
   const disk = new MemoryDisk();
   const hints = await open(disk);
-  await hints.add(hintOf("a"), 0, nothing);
-  await hints.add(hintOf("b"), 0, nothing);
-  const [a, b] = waiting(hints);
-  await hints.add(hintOf("a"), 0, nothing);
+  await hints.add(createHint("a"), 0, storeNothing);
+  await hints.add(createHint("b"), 0, storeNothing);
+  const [a, b] = listPending(hints);
+  await hints.add(createHint("a"), 0, storeNothing);
   expect(hints.remove(a!, "delivered")).toBe(false);
   expect(hints.remove(b!, "delivered")).toBe(true);
   expect(hints.hasHintForKey(b!)).toBe(false);
-  await hints.add(hintOf("b"), 0, nothing);
+  await hints.add(createHint("b"), 0, storeNothing);
   await hints.erase(b!);
   expect(hints.sumCounters()).toMatchObject({ stored: 4, delivered: 1, superseded: 1, pending: 2 });
   disk.kill();
-  expect(names(waiting(await open(disk))).sort()).toEqual(["a", "b"]);
+  expect(listKeys(listPending(await open(disk))).sort()).toEqual(["a", "b"]);
 });
 
 test("a hint becomes pending only after its data has been stored", async () => {
@@ -93,30 +93,30 @@ test("a hint becomes pending only after its data has been stored", async () => {
   const stored = new Promise<string>((resolve) => {
     store = () => resolve("stored");
   });
-  const keeping = hints.add(hintOf("a"), 0, () => stored);
-  expect(waiting(hints)).toEqual([]);
-  expect(hints.hasHintForKey(hintOf("a"))).toBe(true);
+  const adding = hints.add(createHint("a"), 0, () => stored);
+  expect(listPending(hints)).toEqual([]);
+  expect(hints.hasHintForKey(createHint("a"))).toBe(true);
   store!();
-  expect(await keeping).toBe("stored");
-  expect(names(waiting(hints))).toEqual(["a"]);
-  const failing = hints.add(hintOf("b"), 0, () => Promise.reject(new Error("no space left")));
+  expect(await adding).toBe("stored");
+  expect(listKeys(listPending(hints))).toEqual(["a"]);
+  const failing = hints.add(createHint("b"), 0, () => Promise.reject(new Error("no space left")));
   await expect(failing).rejects.toThrow("no space left");
 });
 
 test("the count and byte limits apply to each target node separately", async () => {
   const hints = await open(new MemoryDisk(), { countMax: 2, bytesMax: 100 });
-  const keep = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
-    const isIn = hints.admits(hintOf(key, target), copyBytes);
-    if (isIn) await hints.add(hintOf(key, target), copyBytes, nothing);
-    return isIn;
+  const tryAdd = async (key: string, copyBytes: number, target?: string): Promise<boolean> => {
+    const isAdmitted = hints.admits(createHint(key, target), copyBytes);
+    if (isAdmitted) await hints.add(createHint(key, target), copyBytes, storeNothing);
+    return isAdmitted;
   };
-  expect(await keep("a", 93)).toBe(false);
-  expect(await keep("a", 92)).toBe(true);
-  expect(await keep("b", 0)).toBe(false);
-  expect(await keep("a", 10)).toBe(true);
-  expect(await keep("b", 0)).toBe(true);
-  expect(await keep("c", 0)).toBe(false);
-  expect(await keep("c", 0, "n3")).toBe(true);
+  expect(await tryAdd("a", 93)).toBe(false);
+  expect(await tryAdd("a", 92)).toBe(true);
+  expect(await tryAdd("b", 0)).toBe(false);
+  expect(await tryAdd("a", 10)).toBe(true);
+  expect(await tryAdd("b", 0)).toBe(true);
+  expect(await tryAdd("c", 0)).toBe(false);
+  expect(await tryAdd("c", 0, "n3")).toBe(true);
   expect(hints.sumCounters()).toMatchObject({ refused: 3, pending: 3 });
   expect(hints.takeEvents().map(({ node, refused }) => [node, refused])).toEqual([
     ["n2", 3],
@@ -126,15 +126,15 @@ test("the count and byte limits apply to each target node separately", async () 
 });
 
 test("hint counters can be summed, and a negative limit is rejected", () => {
-  const one: HintCounters = {
+  const counters: HintCounters = {
     ...ZERO_HINT_COUNTERS,
     stored: 2,
     pending: 1,
     delivered: 1,
     bytes: 5,
   };
-  expect(addHintCounters(one, one)).toEqual({
-    ...one,
+  expect(addHintCounters(counters, counters)).toEqual({
+    ...counters,
     stored: 4,
     pending: 2,
     delivered: 2,
@@ -147,9 +147,9 @@ test("hint counters can be summed, and a negative limit is rejected", () => {
 
 test("a fuzzed hint name is either rejected or re-encodes to the same bytes", () => {
   fuzz({
-    samples: [hintOf("key"), hintOf("", "n12")].map((hint) => encodeHintName(hint)),
-    refusals: ["CLUSTER_MESSAGE"],
-    takes(input) {
+    samples: [createHint("key"), createHint("", "n12")].map((hint) => encodeHintName(hint)),
+    rejectionCodes: ["CLUSTER_MESSAGE"],
+    accepts(input) {
       const again = encodeHintName(decodeHintName(input));
       if (Buffer.compare(again, input) !== 0) throw new Error("one hint has two encodings");
       return true;

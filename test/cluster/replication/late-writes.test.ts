@@ -4,8 +4,8 @@ import { expect, it } from "vitest";
 import { SLOTS } from "../../../cluster/replication/request-table.ts";
 import { encodeMessage } from "../../../cluster/wire/codec.ts";
 import { Kind, type PutMessage } from "../../../cluster/wire/message.ts";
-import { ended } from "../client/fake-cluster.ts";
-import { bytes, inCluster, texts } from "./small-cluster.ts";
+import { trackPromise } from "../client/fake-cluster.ts";
+import { bytes, runInCluster, toSortedTexts } from "./small-cluster.ts";
 
 const LINEARIZABLE = { keyspace: { conflicts: "linearizable" } } as const;
 
@@ -13,8 +13,8 @@ it.each([
   ["is recognised after any number of later writes", 1, 1100],
   ["is not applied once its client was evicted, and its outcome is unknown", 300, 300],
 ])("a retry %s", async (_, clients, writes) => {
-  await inCluster(LINEARIZABLE, async (cluster) => {
-    const [at, other] = cluster.primariesOf("k");
+  await runInCluster(LINEARIZABLE, async (cluster) => {
+    const [at, other] = cluster.listPrimaries("k");
     const { network } = cluster.world;
     const client = cluster.client({
       at: at!,
@@ -22,41 +22,41 @@ it.each([
       attemptTimeoutMs: 12_000,
       attemptsMax: 2,
     });
-    const answers = network.link(at!, "client1");
-    answers.oneWayCuts++;
-    const once = ended(client.put("data", bytes("k"), bytes("once")));
+    const responseLink = network.link(at!, "client1");
+    responseLink.oneWayCuts++;
+    const once = trackPromise(client.put("data", bytes("k"), bytes("once")));
     await cluster.sleep(100);
     const others = Array.from({ length: clients }, () => cluster.client({ at: other! }));
     const reader = others[0]!;
-    expect(texts((await reader.get("data", bytes("k"))).values)).toEqual(["once"]);
+    expect(toSortedTexts((await reader.get("data", bytes("k"))).values)).toEqual(["once"]);
     for (let i = 0; i < writes; i++) {
       await others[i % clients]!.put("data", bytes("k"), bytes("other"));
     }
     expect(once).toEqual({});
-    answers.oneWayCuts--;
+    responseLink.oneWayCuts--;
     await cluster.sleep(13_000);
     if (clients === 1) expect(once.value).toMatchObject({ attempts: 2 });
     else expect(once.error).toMatchObject({ code: "CLUSTER_TIMEOUT", fate: "unknown" });
-    expect(texts((await reader.get("data", bytes("k"))).values)).toEqual(["other"]);
+    expect(toSortedTexts((await reader.get("data", bytes("k"))).values)).toEqual(["other"]);
   });
 });
 
 it("a duplicated datagram, or one far behind later ones, is not applied", async () => {
-  await inCluster(LINEARIZABLE, async (cluster) => {
-    const at = cluster.primariesOf("k")[0]!;
+  await runInCluster(LINEARIZABLE, async (cluster) => {
+    const at = cluster.listPrimaries("k")[0]!;
     const { network } = cluster.world;
-    const answered: number[] = [];
-    const put = (turn: number, value: string): Uint8Array => {
+    const responses: number[] = [];
+    const put = (sequence: number, value: string): Uint8Array => {
       const message: PutMessage = {
         kind: Kind.put,
-        attempt: turn * SLOTS,
+        attempt: sequence * SLOTS,
         epoch: 0,
         keyspace: "data",
         timeoutMs: 500,
         // Each message has a new request ID; otherwise the register would detect the duplicate.
         key: bytes("k"),
         value: bytes(value),
-        id: { client: 5, number: answered.length },
+        id: { client: 5, number: responses.length },
         context: undefined,
         consistency: {},
         wantsValues: false,
@@ -66,11 +66,11 @@ it("a duplicated datagram, or one far behind later ones, is not applied", async 
       return encodeMessage(message).slice();
     };
     const names = ["clientX", "clientY"];
-    for (const name of names) network.attach(name, () => answered.push(0) > 0);
-    const send = async (from: string, turn: number, value: string): Promise<string[]> => {
-      network.send(from, at, put(turn, value));
+    for (const name of names) network.attach(name, () => responses.push(0) > 0);
+    const send = async (from: string, sequence: number, value: string): Promise<string[]> => {
+      network.send(from, at, put(sequence, value));
       await cluster.sleep(100);
-      return texts((await cluster.client({ at }).get("data", bytes("k"))).values);
+      return toSortedTexts((await cluster.client({ at }).get("data", bytes("k"))).values);
     };
     expect(await send("clientX", 3, "a")).toEqual(["a"]);
     expect(await send("clientX", 2, "b")).toEqual(["b"]);
@@ -81,6 +81,6 @@ it("a duplicated datagram, or one far behind later ones, is not applied", async 
     // A client is identified by the ID in the request, not by the sender's address.
     expect(await send("clientY", 90_000, "again")).toEqual(["c"]);
     expect(await send("clientY", 89_999, "d")).toEqual(["d"]);
-    expect(answered).toHaveLength(4);
+    expect(responses).toHaveLength(4);
   });
 });

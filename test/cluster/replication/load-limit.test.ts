@@ -32,37 +32,37 @@ test("the limit must be a positive integer", () => {
 
 test("the limit drops while even the shortest queue delay is too long, then recovers", () => {
   const limit = new LoadLimit(1000);
-  const fill = (): number => {
+  const measureLimit = (): number => {
     while (limit.tryEnter());
     const { active } = limit;
     while (limit.active > 0) limit.leave();
     return active;
   };
   let nowMs = 0;
-  const pass = (ms: number, ...waitedMs: number[]): void => {
-    for (const each of waitedMs) limit.recordQueueDelay(each, nowMs);
+  const recordDelaysAndAdvance = (ms: number, ...waitedMs: number[]): void => {
+    for (const delayMs of waitedMs) limit.recordQueueDelay(delayMs, nowMs);
     nowMs += ms;
   };
-  pass(50, 0);
-  expect(fill()).toBe(1000);
+  recordDelaysAndAdvance(50, 0);
+  expect(measureLimit()).toBe(1000);
   // A temporary burst does not lower the limit, because one request had a short delay.
-  pass(50, 5000, 10, 5000);
-  pass(0, 300);
-  expect(fill()).toBe(1000);
-  pass(100);
-  pass(0, 250);
-  expect(fill()).toBe(800);
+  recordDelaysAndAdvance(50, 5000, 10, 5000);
+  recordDelaysAndAdvance(0, 300);
+  expect(measureLimit()).toBe(1000);
+  recordDelaysAndAdvance(100);
+  recordDelaysAndAdvance(0, 250);
+  expect(measureLimit()).toBe(800);
   // Requests admitted under the old limit are still queued, so the limit does not drop again yet.
-  pass(500, 400);
-  expect(fill()).toBe(800);
-  pass(200);
-  pass(0, 9000);
-  expect(fill()).toBe(400);
+  recordDelaysAndAdvance(500, 400);
+  expect(measureLimit()).toBe(800);
+  recordDelaysAndAdvance(200);
+  recordDelaysAndAdvance(0, 9000);
+  expect(measureLimit()).toBe(400);
   for (let i = 0; i < 100; i++) {
-    pass(20_000, 9000);
-    fill();
+    recordDelaysAndAdvance(20_000, 9000);
+    measureLimit();
   }
-  expect(fill()).toBe(64);
-  for (let i = 0; i < 20; i++) pass(100, 20);
-  expect(fill()).toBe(1000);
+  expect(measureLimit()).toBe(64);
+  for (let i = 0; i < 20; i++) recordDelaysAndAdvance(100, 20);
+  expect(measureLimit()).toBe(1000);
 });

@@ -17,23 +17,23 @@ import {
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytes, inCluster, type SmallCluster, texts } from "./small-cluster.ts";
+import { bytes, runInCluster, type SmallCluster, toSortedTexts } from "./small-cluster.ts";
 
 const sloppy = { keyspace: { quorum: "sloppy" } } as const;
 const ALL = { consistency: { level: "ALL" } } as const;
 
 /** Sums the hint counters of all nodes. */
-function accountOf({ nodes }: SmallCluster): HintCounters {
+function sumHintCounters({ nodes }: SmallCluster): HintCounters {
   return [...nodes.values()]
     .map((node) => node.stats().hints)
     .reduce(addHintCounters, ZERO_HINT_COUNTERS);
 }
 
 /** Returns `count` keys for which the node is a primary. */
-function keysOf(cluster: SmallCluster, node: string, count: number): string[] {
+function findKeysOwnedBy(cluster: SmallCluster, node: string, count: number): string[] {
   const keys: string[] = [];
   for (let i = 0; keys.length < count; i++) {
-    if (cluster.primariesOf(`key ${i}`).includes(node)) keys.push(`key ${i}`);
+    if (cluster.listPrimaries(`key ${i}`).includes(node)) keys.push(`key ${i}`);
   }
   return keys;
 }
@@ -44,10 +44,10 @@ async function putAll(cluster: SmallCluster, keys: readonly string[]): Promise<v
 }
 
 /** Returns those of `keys` whose value the node holds. */
-async function heldOf(cluster: SmallCluster, node: string, keys: readonly string[]) {
+async function listHeldKeys(cluster: SmallCluster, node: string, keys: readonly string[]) {
   const held: string[] = [];
   for (const key of keys) {
-    if ((await cluster.held(node, key)).includes(`of ${key}`)) held.push(key);
+    if ((await cluster.readStored(node, key)).includes(`of ${key}`)) held.push(key);
   }
   return held;
 }
@@ -59,14 +59,14 @@ describe("hints", () => {
       if (event.kind === "hints") events.push(event);
     };
     const slow = { ...sloppy, upkeepBytesPerSecond: 600, onEvent };
-    await inCluster(slow, async (cluster) => {
-      const keys = keysOf(cluster, "n1", 150);
-      cluster.believe("n1", false);
+    await runInCluster(slow, async (cluster) => {
+      const keys = findKeysOwnedBy(cluster, "n1", 150);
+      cluster.setBelievedUp("n1", false);
       await putAll(cluster, keys);
-      expect(accountOf(cluster)).toMatchObject({ stored: 150, pending: 150, refused: 0 });
-      cluster.believe("n1", true);
+      expect(sumHintCounters(cluster)).toMatchObject({ stored: 150, pending: 150, refused: 0 });
+      cluster.setBelievedUp("n1", true);
       await cluster.sleep(800);
-      const before = await heldOf(cluster, "n1", keys);
+      const before = await listHeldKeys(cluster, "n1", keys);
       expect(before.length).toBeGreaterThan(10);
       expect(before.length).toBeLessThan(75);
       for (const id of ["n2", "n3", "n4", "n5"]) {
@@ -74,21 +74,21 @@ describe("hints", () => {
         cluster.world.machines.get(id)!.recover();
       }
       await cluster.sleep(12_000);
-      expect(await heldOf(cluster, "n1", keys)).toEqual(keys);
-      expect(accountOf(cluster)).toMatchObject({ pending: 0, bytes: 0, expired: 0 });
-      const told = events.reduce((sum, { delivered }) => sum + delivered, 0);
-      expect(told).toBeGreaterThan(50);
+      expect(await listHeldKeys(cluster, "n1", keys)).toEqual(keys);
+      expect(sumHintCounters(cluster)).toMatchObject({ pending: 0, bytes: 0, expired: 0 });
+      const reportedDeliveries = events.reduce((sum, { delivered }) => sum + delivered, 0);
+      expect(reportedDeliveries).toBeGreaterThan(50);
     });
   });
 
   it("are delivered in the order in which they were stored", async () => {
-    await inCluster({ ...sloppy, upkeepBytesPerSecond: 1500 }, async (cluster) => {
-      const keys = keysOf(cluster, "n1", 60);
-      cluster.believe("n1", false);
+    await runInCluster({ ...sloppy, upkeepBytesPerSecond: 1500 }, async (cluster) => {
+      const keys = findKeysOwnedBy(cluster, "n1", 60);
+      cluster.setBelievedUp("n1", false);
       await putAll(cluster, keys);
-      cluster.believe("n1", true);
+      cluster.setBelievedUp("n1", true);
       await cluster.sleep(500);
-      const held = await heldOf(cluster, "n1", keys);
+      const held = await listHeldKeys(cluster, "n1", keys);
       expect(held.length).toBeGreaterThan(5);
       // Two nodes hold the hints, and each delivers its own in order.
       expect(keys.indexOf(held.at(-1)!)).toBeLessThan(held.length + 30);
@@ -100,9 +100,9 @@ describe("hints", () => {
     const onEvent = (event: NodeEvent): void => {
       if (event.kind === "hints" && event.refused > 0) refusals.push(event);
     };
-    await inCluster({ ...sloppy, hints: { countMax: 3 }, onEvent }, async (cluster) => {
-      const keys = keysOf(cluster, "n1", 20);
-      cluster.believe("n1", false);
+    await runInCluster({ ...sloppy, hints: { countMax: 3 }, onEvent }, async (cluster) => {
+      const keys = findKeysOwnedBy(cluster, "n1", 20);
+      cluster.setBelievedUp("n1", false);
       const client = cluster.client();
       let refused = 0;
       for (const key of keys) {
@@ -114,117 +114,123 @@ describe("hints", () => {
       }
       // Hints stored for replicas that were merely slower than the rejection are delivered at once.
       await cluster.sleep(1500);
-      const { pending, refused: counted } = accountOf(cluster);
+      const { pending, refused: counted } = sumHintCounters(cluster);
       expect(pending).toBeLessThanOrEqual(3 * 4);
       expect(refused).toBeGreaterThanOrEqual(20 - pending);
       expect(counted).toBeGreaterThanOrEqual(refused);
       // A hint that is already stored can be replaced, even at the limit.
       const [first] = keys;
       await client.put("data", bytes(first!), bytes("b"), ALL);
-      expect(accountOf(cluster)).toMatchObject({ superseded: 1, pending });
+      expect(sumHintCounters(cluster)).toMatchObject({ superseded: 1, pending });
       // A quorum of two primaries is enough, so this write does not depend on a fallback.
       await client.put("data", bytes(keys.at(-1)!), bytes("b"));
       await cluster.sleep(1500);
       expect(refusals.reduce((sum, event) => sum + event.refused, 0)).toBe(
-        accountOf(cluster).refused,
+        sumHintCounters(cluster).refused,
       );
       expect(refusals.map(({ node }) => node)).toContain("n1");
     });
   });
 
   it("do not resurrect a value that was deleted while they were pending", async () => {
-    await inCluster(sloppy, async (cluster) => {
-      const [first] = cluster.primariesOf("k");
-      cluster.believe(first!, false);
+    await runInCluster(sloppy, async (cluster) => {
+      const [first] = cluster.listPrimaries("k");
+      cluster.setBelievedUp(first!, false);
       const client = cluster.client();
       const { answeredBy } = await client.put("data", bytes("k"), bytes("a"), ALL);
-      const keeper = answeredBy.fallbacks[0]!;
+      const hintHolder = answeredBy.fallbacks[0]!;
       // The holder of the hint is down while the primary returns and receives the delete.
-      cluster.world.machines.get(keeper)!.losePower();
-      cluster.believe(keeper, false);
-      cluster.believe(first!, true);
+      cluster.world.machines.get(hintHolder)!.losePower();
+      cluster.setBelievedUp(hintHolder, false);
+      cluster.setBelievedUp(first!, true);
       const { context } = await client.get("data", bytes("k"));
       await client.delete("data", bytes("k"), { ...ALL, context: context! });
-      cluster.world.machines.get(keeper)!.recover();
-      cluster.believe(keeper, true);
+      cluster.world.machines.get(hintHolder)!.recover();
+      cluster.setBelievedUp(hintHolder, true);
       await cluster.sleep(3000);
-      expect(accountOf(cluster)).toMatchObject({ pending: 0, delivered: 1 });
+      expect(sumHintCounters(cluster)).toMatchObject({ pending: 0, delivered: 1 });
       // A tombstone has an empty value.
-      expect(await cluster.held(first!, "k")).toEqual([""]);
-      expect(texts((await client.get("data", bytes("k"), ALL)).values)).toEqual([]);
+      expect(await cluster.readStored(first!, "k")).toEqual([""]);
+      expect(toSortedTexts((await client.get("data", bytes("k"), ALL)).values)).toEqual([]);
     });
   });
 
   it("leave no copy on the fallback node after delivery", async () => {
-    await inCluster(sloppy, async (cluster) => {
-      const keys = keysOf(cluster, "n1", 30);
-      cluster.believe("n1", false);
+    await runInCluster(sloppy, async (cluster) => {
+      const keys = findKeysOwnedBy(cluster, "n1", 30);
+      cluster.setBelievedUp("n1", false);
       await putAll(cluster, keys);
-      cluster.believe("n1", true);
+      cluster.setBelievedUp("n1", true);
       await cluster.sleep(3000);
       for (const id of cluster.nodes.keys()) {
-        const own = keys.filter((key) => cluster.primariesOf(key).includes(id));
-        expect(await heldOf(cluster, id, keys), id).toEqual(own);
+        const ownedKeys = keys.filter((key) => cluster.listPrimaries(key).includes(id));
+        expect(await listHeldKeys(cluster, id, keys), id).toEqual(ownedKeys);
       }
       // A later write on the fallback node gets a new version, and becomes a sibling.
       const [key] = keys;
-      const [first, second, third] = cluster.primariesOf(key!);
-      const [other] = cluster.othersOf(key!);
-      for (const node of [first!, second!, third!]) cluster.believe(node, false);
+      const [first, second, third] = cluster.listPrimaries(key!);
+      const [other] = cluster.listNonPrimaries(key!);
+      for (const node of [first!, second!, third!]) cluster.setBelievedUp(node, false);
       await cluster.client({ at: other! }).put("data", bytes(key!), bytes("later"));
-      for (const node of [first!, second!, third!]) cluster.believe(node, true);
+      for (const node of [first!, second!, third!]) cluster.setBelievedUp(node, true);
       await cluster.sleep(3000);
-      expect(await cluster.held(first!, key!)).toEqual(["later", `of ${key}`]);
+      expect(await cluster.readStored(first!, key!)).toEqual(["later", `of ${key}`]);
     });
   });
 
   it("go to the other owners when they expire, and reach the target from there", async () => {
     const antiEntropy = { intervalMs: 600_000, confirmMs: 100 };
     const options = { ...sloppy, antiEntropy, hints: { windowMs: 3000 } };
-    await inCluster(options, async (cluster) => {
-      const [first, second, third] = cluster.primariesOf("k");
-      for (const node of [first!, second!, third!]) cluster.believe(node, false);
+    await runInCluster(options, async (cluster) => {
+      const [first, second, third] = cluster.listPrimaries("k");
+      for (const node of [first!, second!, third!]) cluster.setBelievedUp(node, false);
       cluster.silence(first!, true);
       // Only fallback nodes have the value.
       await cluster.client().put("data", bytes("k"), bytes("a"));
       await cluster.sleep(5000);
       // All owners are down, so the expired hints cannot be handed to any of them.
-      expect(accountOf(cluster)).toMatchObject({ pending: 3, expired: 0 });
-      for (const node of cluster.primariesOf("k").slice(1)) cluster.believe(node, true);
+      expect(sumHintCounters(cluster)).toMatchObject({ pending: 3, expired: 0 });
+      for (const node of cluster.listPrimaries("k").slice(1)) cluster.setBelievedUp(node, true);
       await cluster.sleep(2000);
-      expect(accountOf(cluster).pending).toBe(0);
-      expect(accountOf(cluster).expired).toBeGreaterThan(0);
-      expect(await cluster.held(second!, "k")).toEqual(["a"]);
-      expect(await cluster.held(third!, "k")).toEqual(["a"]);
-      expect(await cluster.held(first!, "k")).toEqual([]);
+      expect(sumHintCounters(cluster).pending).toBe(0);
+      expect(sumHintCounters(cluster).expired).toBeGreaterThan(0);
+      expect(await cluster.readStored(second!, "k")).toEqual(["a"]);
+      expect(await cluster.readStored(third!, "k")).toEqual(["a"]);
+      expect(await cluster.readStored(first!, "k")).toEqual([]);
       cluster.silence(first!, false);
-      cluster.believe(first!, true);
+      cluster.setBelievedUp(first!, true);
       await cluster.sleep(10_000);
-      expect(await cluster.held(first!, "k")).toEqual(["a"]);
+      expect(await cluster.readStored(first!, "k")).toEqual(["a"]);
     });
   });
 
   it("for a node that left the ring are delivered to the key's current owners", async () => {
     const options = { ...sloppy, antiEntropy: { intervalMs: 600_000, confirmMs: 100 } };
-    await inCluster(options, async (cluster) => {
-      const [key] = keysOf(cluster, "n5", 1);
-      const primaries = cluster.primariesOf(key!);
-      for (const node of primaries) cluster.believe(node, false);
+    await runInCluster(options, async (cluster) => {
+      const [key] = findKeysOwnedBy(cluster, "n5", 1);
+      const primaries = cluster.listPrimaries(key!);
+      for (const node of primaries) cluster.setBelievedUp(node, false);
       await cluster.client().put("data", bytes(key!), bytes("a"));
       const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
       const rules = { replicas: cluster.keyspace.replicas };
-      const stay = cluster.ringNodes.slice(0, 4);
-      const { ring } = plan(cluster.ring, stay, rules, fixedPartitions(16), new Random(2));
+      const remainingNodes = cluster.ringNodes.slice(0, 4);
+      const { ring } = plan(
+        cluster.ring,
+        remainingNodes,
+        rules,
+        fixedPartitions(16),
+        new Random(2),
+      );
       const change = { ring, voters: ["n1", "n2", "n3"], gone: ["n5"] };
       const last = completeRingChange(switchOver(beginChange(founding, change)));
       for (const node of cluster.nodes.values()) node.learn(last);
-      for (const node of primaries) if (node !== "n5") cluster.believe(node, true);
+      for (const node of primaries) if (node !== "n5") cluster.setBelievedUp(node, true);
       await cluster.sleep(4000);
-      expect(accountOf(cluster)).toMatchObject({ pending: 0 });
-      expect(accountOf(cluster).superseded).toBeGreaterThan(0);
+      expect(sumHintCounters(cluster)).toMatchObject({ pending: 0 });
+      expect(sumHintCounters(cluster).superseded).toBeGreaterThan(0);
       const holders: string[] = [];
       for (const id of cluster.nodes.keys()) {
-        if ((await cluster.held(id, key!)).length > 0) holders.push(id);
+        if ((await cluster.readStored(id, key!)).length > 0) holders.push(id);
       }
       expect(holders).toHaveLength(3);
       expect(holders).not.toContain("n5");

@@ -8,93 +8,100 @@ import { describe, expect, test } from "vitest";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
 import { QuorumCount, type QuorumState } from "../../../cluster/replication/quorum-count.ts";
 import { Random } from "../../../workloads/random.ts";
-import { fallback, need, pending, primary } from "./contacts.ts";
+import { createFallback, createPending, createPrimary, createQuorum } from "./contacts.ts";
 
 const RUNS = process.env.RINGBENCH_NIGHTLY === "1" ? 20_000 : 1500;
 
 /** In these names, P is the number of primaries and F the number of fallbacks. */
-const P3 = [primary("n1"), primary("n2"), primary("n3")];
-const P2F1 = [primary("n1"), primary("n2"), fallback("n3")];
-const P1F2 = [primary("n1"), fallback("n2"), fallback("n3")];
+const P3 = [createPrimary("n1"), createPrimary("n2"), createPrimary("n3")];
+const P2F1 = [createPrimary("n1"), createPrimary("n2"), createFallback("n3")];
+const P1F2 = [createPrimary("n1"), createFallback("n2"), createFallback("n3")];
 
 /** `results` has one character per contact: + for success, - for failure, . for no response yet. */
-function counted(
-  of: QuorumRequirement,
+function createCount(
+  requirement: QuorumRequirement,
   contacts: readonly Contact[],
-  verdicts: string,
+  results: string,
 ): QuorumCount {
-  const count = new QuorumCount(of, contacts);
-  [...verdicts].forEach((verdict, index) => {
-    if (verdict === "+") count.succeed(index);
-    if (verdict === "-") count.fail(index);
+  const count = new QuorumCount(requirement, contacts);
+  [...results].forEach((result, index) => {
+    if (result === "+") count.succeed(index);
+    if (result === "-") count.fail(index);
   });
   return count;
 }
 
 describe("the quorum state in Riak's test cases", () => {
   test.each<[string, QuorumRequirement, readonly Contact[], string, QuorumState, string]>([
-    ["w 3, 1 answered", need(3), P3, "+..", "waiting", "1 of 3 nodes"],
-    ["w 3, 2 answered", need(3), P3, "++.", "waiting", "2 of 3 nodes"],
-    ["w 3, 3 answered", need(3), P3, "+++", "met", ""],
-    ["dw 3, 2 answered", need(3), P3, "++.", "waiting", "2 of 3 nodes"],
-    ["dw 3, 2 ok, 1 failed", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
-    ["pw 3, 1 answered", need(1, 3), P3, "+..", "waiting", "1 of 3 primaries"],
-    ["pw 3, 2 answered", need(1, 3), P3, "++.", "waiting", "2 of 3 primaries"],
-    ["pw 3, 3 answered", need(1, 3), P3, "+++", "met", ""],
-    ["pw 3, 2 ok, 1 failed", need(1, 3), P3, "++-", "impossible", "2 of 3 primaries"],
-    ["pw 3, 2 primaries", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
-    ["pw 3, 1 primary", need(3, 3), P1F2, "+++", "impossible", "1 of 3 primaries"],
-    ["both unmet, pw = dw", need(3, 3), P3, "++-", "impossible", "2 of 3 primaries"],
-    ["both unmet, pw > dw", need(2, 3), P3, "+--", "impossible", "1 of 3 primaries"],
-    ["both unmet, pw < dw", need(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
-    ["pw met, dw unmet", need(3, 2), P3, "++-", "impossible", "2 of 3 nodes"],
-    ["dw met, pw < dw unmet", need(2, 1), P1F2, "-++", "impossible", "0 of 1 primaries"],
-    ["fallbacks count for dw", need(2), P1F2, "-++", "met", ""],
-    ["r 3, 2 ok, 1 failed", need(3), P3, "++-", "impossible", "2 of 3 nodes"],
-    ["r 1, all 3 failed", need(1), P3, "---", "impossible", "0 of 1 nodes"],
-    ["r 2, 1 ok, 1 failed", need(2), P3, "+-.", "waiting", "1 of 2 nodes"],
-    ["r 2, 2 failed", need(2), P3, "--.", "impossible", "0 of 2 nodes"],
-    ["pr 3, 2 primaries", need(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
-    ["pr = r both unmet", need(3, 3), P3, "+-.", "impossible", "1 of 3 primaries"],
-    ["pr < r both unmet", need(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
-    ["one dropped, pr 3 waits", need(2, 3), P3, "++.", "waiting", "2 of 3 primaries"],
-    ["one dropped, quorum is met", need(2), P3, "++.", "met", ""],
-    ["two dropped, quorum waits", need(2), P3, "+..", "waiting", "1 of 2 nodes"],
-    ["no response required", need(0), P3, "...", "met", ""],
-    ["too few contacts", need(3), P3.slice(1), "..", "impossible", "0 of 3 nodes"],
-  ])("%s", (_, of, contacts, verdicts, state, shortfall) => {
-    const count = counted(of, contacts, verdicts);
+    ["w 3, 1 answered", createQuorum(3), P3, "+..", "waiting", "1 of 3 nodes"],
+    ["w 3, 2 answered", createQuorum(3), P3, "++.", "waiting", "2 of 3 nodes"],
+    ["w 3, 3 answered", createQuorum(3), P3, "+++", "met", ""],
+    ["dw 3, 2 answered", createQuorum(3), P3, "++.", "waiting", "2 of 3 nodes"],
+    ["dw 3, 2 ok, 1 failed", createQuorum(3), P3, "++-", "impossible", "2 of 3 nodes"],
+    ["pw 3, 1 answered", createQuorum(1, 3), P3, "+..", "waiting", "1 of 3 primaries"],
+    ["pw 3, 2 answered", createQuorum(1, 3), P3, "++.", "waiting", "2 of 3 primaries"],
+    ["pw 3, 3 answered", createQuorum(1, 3), P3, "+++", "met", ""],
+    ["pw 3, 2 ok, 1 failed", createQuorum(1, 3), P3, "++-", "impossible", "2 of 3 primaries"],
+    ["pw 3, 2 primaries", createQuorum(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
+    ["pw 3, 1 primary", createQuorum(3, 3), P1F2, "+++", "impossible", "1 of 3 primaries"],
+    ["both unmet, pw = dw", createQuorum(3, 3), P3, "++-", "impossible", "2 of 3 primaries"],
+    ["both unmet, pw > dw", createQuorum(2, 3), P3, "+--", "impossible", "1 of 3 primaries"],
+    ["both unmet, pw < dw", createQuorum(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
+    ["pw met, dw unmet", createQuorum(3, 2), P3, "++-", "impossible", "2 of 3 nodes"],
+    ["dw met, pw < dw unmet", createQuorum(2, 1), P1F2, "-++", "impossible", "0 of 1 primaries"],
+    ["fallbacks count for dw", createQuorum(2), P1F2, "-++", "met", ""],
+    ["r 3, 2 ok, 1 failed", createQuorum(3), P3, "++-", "impossible", "2 of 3 nodes"],
+    ["r 1, all 3 failed", createQuorum(1), P3, "---", "impossible", "0 of 1 nodes"],
+    ["r 2, 1 ok, 1 failed", createQuorum(2), P3, "+-.", "waiting", "1 of 2 nodes"],
+    ["r 2, 2 failed", createQuorum(2), P3, "--.", "impossible", "0 of 2 nodes"],
+    ["pr 3, 2 primaries", createQuorum(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
+    ["pr = r both unmet", createQuorum(3, 3), P3, "+-.", "impossible", "1 of 3 primaries"],
+    ["pr < r both unmet", createQuorum(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
+    ["one dropped, pr 3 waits", createQuorum(2, 3), P3, "++.", "waiting", "2 of 3 primaries"],
+    ["one dropped, quorum is met", createQuorum(2), P3, "++.", "met", ""],
+    ["two dropped, quorum waits", createQuorum(2), P3, "+..", "waiting", "1 of 2 nodes"],
+    ["no response required", createQuorum(0), P3, "...", "met", ""],
+    ["too few contacts", createQuorum(3), P3.slice(1), "..", "impossible", "0 of 3 nodes"],
+  ])("%s", (_, requirement, contacts, results, state, shortfall) => {
+    const count = createCount(requirement, contacts, results);
     expect(count.state).toBe(state);
     expect(count.describeShortfall()).toBe(shortfall);
   });
 
   // Node 3 is listed twice, so several responses may come from the same node.
-  const diverse = [primary("n1"), primary("n2"), fallback("n3"), fallback("n3")];
+  const withRepeatedNode = [
+    createPrimary("n1"),
+    createPrimary("n2"),
+    createFallback("n3"),
+    createFallback("n3"),
+  ];
   test.each([
     ["1", 1, "+..."],
     ["1 and 3", 2, "+.+."],
     ["3 and 3", 1, "..++"],
     ["1, 3 and 3", 2, "+.++"],
     ["1, 2, 3 and 3", 3, "++++"],
-  ])("responses from node %s count as %i distinct nodes", (_, different, verdicts) => {
-    expect(counted(need(different), diverse, verdicts).state).toBe("met");
-    expect(counted(need(different + 1), diverse, verdicts).state).not.toBe("met");
+  ])("responses from node %s count as %i distinct nodes", (_, distinct, results) => {
+    expect(createCount(createQuorum(distinct), withRepeatedNode, results).state).toBe("met");
+    expect(createCount(createQuorum(distinct + 1), withRepeatedNode, results).state).not.toBe(
+      "met",
+    );
   });
 
   test("repeated responses from one node are reported as a shortfall", () => {
-    const twice = [primary("n1"), primary("n1"), primary("n1")];
-    const count = counted(need(2), twice, "+++");
+    const sameNode = [createPrimary("n1"), createPrimary("n1"), createPrimary("n1")];
+    const count = createCount(createQuorum(2), sameNode, "+++");
     expect([count.state, count.describeShortfall()]).toEqual(["impossible", "1 of 2 nodes"]);
-    expect(new QuorumCount(need(0, 2), twice).state).toBe("impossible");
+    expect(new QuorumCount(createQuorum(0, 2), sameNode).state).toBe("impossible");
   });
 });
 
 describe("a quorum per data centre", () => {
-  const each = need(0, 0, [
+  const twoPerCentre = createQuorum(0, 0, [
     { dc: "a", nodes: 2 },
     { dc: "b", nodes: 2 },
   ]);
-  const contacts = ["a1", "a2", "a3", "b1", "b2", "b3"].map((node) => primary(node, node[0]));
+  const contacts = ["a1", "a2", "a3", "b1", "b2", "b3"].map((node) => createPrimary(node, node[0]));
 
   test.each<[string, QuorumState, string]>([
     ["++.++.", "met", ""],
@@ -104,42 +111,42 @@ describe("a quorum per data centre", () => {
     ["+++--.", "impossible", "b: 0 of 2 nodes"],
     ["+++-++", "met", ""],
     ["--....", "impossible", "a: 0 of 2 nodes, b: 0 of 2 nodes"],
-  ])("is counted separately in each data centre: %s", (verdicts, state, shortfall) => {
-    const count = counted(each, contacts, verdicts);
+  ])("is counted separately in each data centre: %s", (results, state, shortfall) => {
+    const count = createCount(twoPerCentre, contacts, results);
     expect([count.state, count.describeShortfall()]).toEqual([state, shortfall]);
   });
 
   test("reports the data centres that responded", () => {
-    expect(counted(each, contacts, "+++++.").answeredBy().dcs).toEqual(["a", "b"]);
-    expect(counted(each, contacts, "...++.").answeredBy().dcs).toEqual(["b"]);
+    expect(createCount(twoPerCentre, contacts, "+++++.").answeredBy().dcs).toEqual(["a", "b"]);
+    expect(createCount(twoPerCentre, contacts, "...++.").answeredBy().dcs).toEqual(["b"]);
   });
 
   test("does not wait for other data centres if only the local one is required", () => {
-    const local = need(0, 0, [{ dc: "b", nodes: 2 }]);
-    expect(counted(local, contacts, "+++...").state).toBe("waiting");
-    expect(counted(local, contacts, "---++.").state).toBe("met");
+    const local = createQuorum(0, 0, [{ dc: "b", nodes: 2 }]);
+    expect(createCount(local, contacts, "+++...").state).toBe("waiting");
+    expect(createCount(local, contacts, "---++.").state).toBe("met");
   });
 });
 
 test("pending nodes count towards the total, but not as primaries or fallbacks", () => {
-  const contacts = [...P3, pending("n4")];
-  expect(counted(need(3), contacts, "++.+").state).toBe("met");
-  expect(counted(need(3), contacts, "++..").state).toBe("waiting");
-  const both = counted(need(3, 3), contacts, "++-+");
+  const contacts = [...P3, createPending("n4")];
+  expect(createCount(createQuorum(3), contacts, "++.+").state).toBe("met");
+  expect(createCount(createQuorum(3), contacts, "++..").state).toBe("waiting");
+  const both = createCount(createQuorum(3, 3), contacts, "++-+");
   expect([both.state, both.describeShortfall()]).toEqual(["impossible", "2 of 3 primaries"]);
-  const mixed = counted(need(3), [...P2F1, pending("n4")], "+-++");
+  const mixed = createCount(createQuorum(3), [...P2F1, createPending("n4")], "+-++");
   expect(mixed.answeredBy()).toMatchObject({ primaries: ["n1"], fallbacks: ["n3"] });
 });
 
 test("only the first result of each contact counts", () => {
-  const count = new QuorumCount(need(2), P3);
-  for (const verdict of ["succeed", "succeed", "fail"] as const) count[verdict](0);
+  const count = new QuorumCount(createQuorum(2), P3);
+  for (const result of ["succeed", "succeed", "fail"] as const) count[result](0);
   expect([count.state, count.hasSucceeded(0), count.hasFailed(0)]).toEqual([
     "waiting",
     true,
     false,
   ]);
-  for (const verdict of ["fail", "fail", "succeed"] as const) count[verdict](1);
+  for (const result of ["fail", "fail", "succeed"] as const) count[result](1);
   expect([count.state, count.hasSucceeded(1), count.hasFailed(1)]).toEqual([
     "waiting",
     false,
@@ -153,10 +160,10 @@ test("only the first result of each contact counts", () => {
 });
 
 test("adding a contact can make an impossible quorum possible again", () => {
-  const count = counted(need(2), P3, "+--");
+  const count = createCount(createQuorum(2), P3, "+--");
   expect(count.state).toBe("impossible");
   expect(count.isSettled).toBe(true);
-  expect(count.add(fallback("n4"))).toBe(3);
+  expect(count.add(createFallback("n4"))).toBe(3);
   expect([count.state, count.isSettled]).toEqual(["waiting", false]);
   count.succeed(3);
   expect(count.state).toBe("met");
@@ -165,50 +172,57 @@ test("adding a contact can make an impossible quorum possible again", () => {
 });
 
 test("at most 32 contacts are supported", () => {
-  const contacts = Array.from({ length: 32 }, (_, i) => primary(`n${i}`));
-  const count = counted(need(32), contacts, "+".repeat(31));
+  const contacts = Array.from({ length: 32 }, (_, i) => createPrimary(`n${i}`));
+  const count = createCount(createQuorum(32), contacts, "+".repeat(31));
   expect([count.state, count.isSettled]).toEqual(["waiting", false]);
-  expect(() => count.add(primary("n32"))).toThrow("at most 32 contacts are supported");
+  expect(() => count.add(createPrimary("n32"))).toThrow("at most 32 contacts are supported");
   count.succeed(31);
   expect([count.state, count.isSettled, count.hasSucceeded(31)]).toEqual(["met", true, true]);
-  expect(() => new QuorumCount(need(1), [...contacts, primary("n32")])).toThrow("at most 32");
+  expect(() => new QuorumCount(createQuorum(1), [...contacts, createPrimary("n32")])).toThrow(
+    "at most 32",
+  );
 });
 
 /** The reference model, which uses sets of nodes instead of bit masks. */
-function isMet(of: QuorumRequirement, succeeded: readonly Contact[]): boolean {
-  const different = (contacts: readonly Contact[]) =>
+function isMet(requirement: QuorumRequirement, succeeded: readonly Contact[]): boolean {
+  const countDistinct = (contacts: readonly Contact[]) =>
     new Set(contacts.map(({ node }) => node)).size;
   return (
-    different(succeeded) >= of.nodes &&
-    different(succeeded.filter(({ role }) => role === "primary")) >= of.primaries &&
-    of.perDc.every(({ dc, nodes }) => different(succeeded.filter((one) => one.dc === dc)) >= nodes)
+    countDistinct(succeeded) >= requirement.nodes &&
+    countDistinct(succeeded.filter(({ role }) => role === "primary")) >= requirement.primaries &&
+    requirement.perDc.every(
+      ({ dc, nodes }) => countDistinct(succeeded.filter((contact) => contact.dc === dc)) >= nodes,
+    )
   );
 }
 
 /** Whether the requirement can be met if some subset of the outstanding contacts succeeds. */
 function canBeMet(
-  of: QuorumRequirement,
+  requirement: QuorumRequirement,
   succeeded: readonly Contact[],
-  open: readonly Contact[],
+  outstanding: readonly Contact[],
 ): boolean {
-  for (let subset = 0; subset < 2 ** open.length; subset++) {
-    if (isMet(of, [...succeeded, ...open.filter((_, i) => (subset & (1 << i)) > 0)])) return true;
+  for (let subset = 0; subset < 2 ** outstanding.length; subset++) {
+    if (
+      isMet(requirement, [...succeeded, ...outstanding.filter((_, i) => (subset & (1 << i)) > 0)])
+    )
+      return true;
   }
   return false;
 }
 
 describe("random requests", () => {
-  const roles = [primary, primary, fallback, pending];
+  const roles = [createPrimary, createPrimary, createFallback, createPending];
 
-  function randomContact(random: Random): Contact {
+  function createRandomContact(random: Random): Contact {
     const make = roles[random.nextBelow(roles.length)]!;
     const node = random.nextBelow(6);
     return make(`n${node}`, node < 3 ? "a" : "b");
   }
 
-  function randomNeed(random: Random): QuorumRequirement {
+  function createRandomRequirement(random: Random): QuorumRequirement {
     const dcs = ["a", "b"].slice(random.nextBelow(3));
-    return need(
+    return createQuorum(
       random.nextBelow(5),
       random.nextBelow(4),
       dcs.map((dc) => ({ dc, nodes: random.nextBelow(3) })),
@@ -219,37 +233,39 @@ describe("random requests", () => {
     const seen = new Map<QuorumState, number>();
     for (let seed = 0; seed < RUNS; seed++) {
       const random = new Random(seed);
-      const of = randomNeed(random);
-      const contacts = Array.from({ length: random.nextBelow(6) }, () => randomContact(random));
-      const count = new QuorumCount(of, contacts);
+      const requirement = createRandomRequirement(random);
+      const contacts = Array.from({ length: random.nextBelow(6) }, () =>
+        createRandomContact(random),
+      );
+      const count = new QuorumCount(requirement, contacts);
       const all = [...contacts];
-      const verdicts: (boolean | undefined)[] = all.map(() => undefined);
+      const results: (boolean | undefined)[] = all.map(() => undefined);
       for (let step = 0; step < 10; step++) {
-        const succeeded = all.filter((_, i) => verdicts[i] === true);
-        const open = all.filter((_, i) => verdicts[i] === undefined);
-        const expected = isMet(of, succeeded)
+        const succeeded = all.filter((_, i) => results[i] === true);
+        const outstanding = all.filter((_, i) => results[i] === undefined);
+        const expected = isMet(requirement, succeeded)
           ? "met"
-          : canBeMet(of, succeeded, open)
+          : canBeMet(requirement, succeeded, outstanding)
             ? "waiting"
             : "impossible";
         const where = `seed ${seed}, step ${step}`;
         expect(count.state, where).toBe(expected);
         expect(count.describeShortfall() === "", where).toBe(expected === "met");
-        expect(count.isSettled, where).toBe(open.length === 0);
-        expect(all.map((_, i) => count.hasSucceeded(i))).toEqual(verdicts.map((v) => v === true));
-        expect(all.map((_, i) => count.hasFailed(i))).toEqual(verdicts.map((v) => v === false));
+        expect(count.isSettled, where).toBe(outstanding.length === 0);
+        expect(all.map((_, i) => count.hasSucceeded(i))).toEqual(results.map((v) => v === true));
+        expect(all.map((_, i) => count.hasFailed(i))).toEqual(results.map((v) => v === false));
         seen.set(expected, (seen.get(expected) ?? 0) + 1);
         if (random.nextBelow(8) === 0) {
-          const contact = randomContact(random);
+          const contact = createRandomContact(random);
           expect(count.add(contact), where).toBe(all.length);
           all.push(contact);
-          verdicts.push(undefined);
+          results.push(undefined);
         } else if (all.length > 0) {
           const index = random.nextBelow(all.length);
           const isSuccess = random.nextBelow(2) === 0;
           if (isSuccess) count.succeed(index);
           else count.fail(index);
-          verdicts[index] ??= isSuccess;
+          results[index] ??= isSuccess;
         }
       }
     }

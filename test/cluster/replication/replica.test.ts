@@ -15,12 +15,15 @@ const key = new TextEncoder().encode("k");
 const value = new TextEncoder().encode("v");
 const probes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
 
-interface Opened {
+interface OpenedReplica {
   readonly replica: Replica;
   readonly engine: Engine;
 }
 
-async function open(name = "memory", settings: EngineOptions["settings"] = {}): Promise<Opened> {
+async function open(
+  name = "memory",
+  settings: EngineOptions["settings"] = {},
+): Promise<OpenedReplica> {
   const files = new MemoryDisk().mount();
   const module = await loadEngine(name);
   const options = completeOptions({ dir: "/data", fileSystem: files, durability: "os", settings });
@@ -44,30 +47,30 @@ test("drop removes a key only if the callback confirms it", async () => {
   const write = { value, request: { client: 1, number: 1 }, nowWallMs: 1 };
   const first = await replica.coordinate(key, write);
   const seen: Uint8Array[] = [];
-  const isDue = (set: Uint8Array): boolean => seen.push(set.slice()) > 1;
-  expect(await replica.drop(key, isDue)).toBe(false);
+  const shouldDrop = (set: Uint8Array): boolean => seen.push(set.slice()) > 1;
+  expect(await replica.drop(key, shouldDrop)).toBe(false);
   expect(await replica.read(key)).toEqual(first.outcome === "written" && first.versions);
-  expect(await replica.drop(key, isDue)).toBe(true);
+  expect(await replica.drop(key, shouldDrop)).toBe(true);
   expect(seen[1]).toEqual(seen[0]);
   expect(await replica.read(key)).toBe(undefined);
   const again = await replica.coordinate(key, { ...write, request: { client: 1, number: 2 } });
-  const epochOf = (result: typeof first) => result.outcome === "written" && result.dot.epoch;
-  expect(epochOf(again)).toBeGreaterThan(epochOf(first) as number);
+  const getEpoch = (result: typeof first) => result.outcome === "written" && result.dot.epoch;
+  expect(getEpoch(again)).toBeGreaterThan(getEpoch(first) as number);
   await engine.close();
 });
 
 test("concurrent writes of one key are all kept when the engine stalls", async () => {
   const { replica, engine } = await open("lsm", { memtableBytes: 64 * 1024 });
-  const others: unknown[] = [];
+  const fillerWrites: unknown[] = [];
   while (engine.stats().stalls === 0) {
-    others.push(
-      engine.put(new TextEncoder().encode(`other ${others.length}`), new Uint8Array(999)),
+    fillerWrites.push(
+      engine.put(new TextEncoder().encode(`other ${fillerWrites.length}`), new Uint8Array(999)),
     );
   }
   const writes = [1, 2, 3].map((client) =>
     replica.coordinate(key, { value, request: { client, number: 1 }, nowWallMs: 1 }),
   );
-  await Promise.all([...others, ...writes]);
+  await Promise.all([...fillerWrites, ...writes]);
   const policy = createPolicy("dvv");
   const versions = await replica.read(key);
   expect(policy.read(policy.decode(versions!)).siblings).toHaveLength(3);

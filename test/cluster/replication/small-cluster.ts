@@ -18,21 +18,21 @@ import type { Engine } from "../../../engines/engine.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
-import { ringOf } from "./small-ring.ts";
+import { getCachedRing } from "./small-ring.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const SCRIPT_MS = 600_000;
+const SCRIPT_TIMEOUT_MS = 600_000;
 
 export const bytes = (text: string): Uint8Array => encoder.encode(text);
-export const texts = (values: readonly Uint8Array[]): string[] =>
+export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
   values.map((value) => decoder.decode(value)).sort();
 
-type OwnParts =
+type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
   | ("hints" | "membership" | "autoscale" | "onEvent");
 
-export interface SmallOptions extends Pick<NodeParts, OwnParts> {
+export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   /** The number of nodes in each data centre. They are named n1, n2 and so on. */
   readonly nodes?: Readonly<Record<string, number>>;
   /** How many of the nodes form the initial ring. The default is all of them. */
@@ -46,11 +46,11 @@ export interface SmallOptions extends Pick<NodeParts, OwnParts> {
    */
   readonly seeds?: readonly NodeId[];
   /** Returns the options that differ for one node. It is called each time the node starts. */
-  readonly partsOf?: (node: NodeId) => Partial<NodeParts>;
+  readonly getNodeOverrides?: (node: NodeId) => Partial<NodeParts>;
   readonly keyspace?: Partial<KeyspaceSettings>;
   readonly client?: Partial<ClientOptions>;
   readonly engine?: string;
-  readonly distanceOf?: DistanceLookup;
+  readonly getDistance?: DistanceLookup;
   /** How long a node takes to open each store. */
   readonly openingMs?: number;
   /** The names of the planted bugs to enable on all nodes. */
@@ -64,37 +64,37 @@ export class SmallCluster {
   readonly keyspace: Keyspace;
   readonly nodes = new Map<NodeId, ClusterNode>();
   /** The nodes whose writes fail, as on a full disk. */
-  readonly failing = new Set<NodeId>();
+  readonly failingWrites = new Set<NodeId>();
   /** The nodes whose reads fail. */
   readonly failingReads = new Set<NodeId>();
   /** The engines, keyed by "node folder", so that a test can modify them directly. */
   readonly engines = new Map<string, Engine>();
   /** The number of datagrams sent between nodes, excluding those to and from clients. */
-  sent = 0;
+  datagramsSent = 0;
   /** The queue delay that is reported to nodes for every datagram. */
   waitedMs = 0;
-  readonly #options: SmallOptions;
+  readonly #options: SmallClusterOptions;
   /** The most recently opened data engine of each node. */
   readonly #engines = new Map<NodeId, Engine>();
   readonly #down = new Set<NodeId>();
   readonly #listeners: ((node: NodeId, isUp: boolean) => void)[] = [];
   #clients = 0;
 
-  constructor(options: SmallOptions, engine: Awaited<ReturnType<typeof loadEngine>>) {
+  constructor(options: SmallClusterOptions, engine: Awaited<ReturnType<typeof loadEngine>>) {
     this.#options = options;
     const { nodes = { dc1: 5 }, keyspace = {} } = options;
-    const { antiEntropy: _, ...others } = options;
+    const { antiEntropy: _, ...withoutAntiEntropy } = options;
     const centres = Object.entries(nodes).flatMap(([dc, count]) => Array<string>(count).fill(dc));
-    const named = centres.map((dc, i) => {
+    const ringNodes = centres.map((dc, i) => {
       const id = `n${i + 1}`;
       return { id, capacity: 1, rack: id, dc };
     });
     const replicas = Object.fromEntries(Object.keys(nodes).map((dc) => [dc, 3]));
     this.keyspace = createKeyspace({ name: "data", replicas, ...keyspace });
     const random = new Random(1);
-    this.ringNodes = named;
-    const members = named.slice(0, options.members);
-    this.ring = ringOf(members, { replicas: this.keyspace.replicas }, random);
+    this.ringNodes = ringNodes;
+    const members = ringNodes.slice(0, options.members);
+    this.ring = getCachedRing(members, { replicas: this.keyspace.replicas }, random);
     const liveness: Liveness = {
       isUp: (node) => !this.#down.has(node),
       onChange: (listener) => {
@@ -103,28 +103,28 @@ export class SmallCluster {
     };
     this.world = new World({
       random,
-      nodes: named.map(({ id }) => id),
+      nodes: ringNodes.map(({ id }) => id),
       faults: [],
       standbyNodes: options.standBy ?? [],
-      getDistance: options.distanceOf,
+      getDistance: options.getDistance,
       boot: (runtime, watch) => {
         const { network } = runtime;
-        const counted = {
+        const countingNetwork = {
           send: (to: NodeId, datagram: Uint8Array) => {
-            if (!to.startsWith("client")) this.sent++;
+            if (!to.startsWith("client")) this.datagramsSent++;
             network.send(to, datagram);
           },
-          onDatagram: (hear: Parameters<typeof network.onDatagram>[0]) =>
-            network.onDatagram((from, datagram) => hear(from, datagram, this.waitedMs)),
+          onDatagram: (handler: Parameters<typeof network.onDatagram>[0]) =>
+            network.onDatagram((from, datagram) => handler(from, datagram, this.waitedMs)),
         };
         // Disable `buggify`, so that only the test injects faults.
         const isPlanted = (bug: string) => options.planted?.includes(bug) === true;
         const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
-        const own = { ...runtime, network: counted, probes };
+        const nodeRuntime = { ...runtime, network: countingNetwork, probes };
         const isMember = members.some(({ id }) => id === runtime.nodeId);
-        const node = new ClusterNode(own, {
+        const node = new ClusterNode(nodeRuntime, {
           // The node ignores the options that are meant for this class.
-          ...(runtime.nodeId === options.withoutAntiEntropy ? others : options),
+          ...(runtime.nodeId === options.withoutAntiEntropy ? withoutAntiEntropy : options),
           keyspaces: [this.keyspace],
           dir: "/node",
           watch,
@@ -144,9 +144,9 @@ export class SmallCluster {
               }),
             );
             if (name === this.keyspace.name) this.#engines.set(runtime.nodeId, opened);
-            return this.#failable(runtime.nodeId, dir, opened);
+            return this.#injectFailures(runtime.nodeId, dir, opened);
           },
-          ...options.partsOf?.(runtime.nodeId),
+          ...options.getNodeOverrides?.(runtime.nodeId),
         });
         this.nodes.set(runtime.nodeId, node);
         return node;
@@ -172,7 +172,7 @@ export class SmallCluster {
         },
         random: new Random(1000 + this.#clients),
         network: {
-          send: (to, datagram) => network.send(id, at ?? this.#upFor(to), datagram),
+          send: (to, datagram) => network.send(id, at ?? this.#findUpNode(to), datagram),
           onDatagram: (handler) => {
             network.attach(id, (from, datagram) => {
               handler(from, datagram);
@@ -194,18 +194,18 @@ export class SmallCluster {
   }
 
   /** Returns the primaries of a key, in preference order. */
-  primariesOf(key: string): readonly NodeId[] {
+  listPrimaries(key: string): readonly NodeId[] {
     const lists = new PreferenceLists(this.ring, this.keyspace.replicas);
     return lists.of(positionOf(bytes(key))).nodes;
   }
 
-  othersOf(key: string): NodeId[] {
-    const primaries = this.primariesOf(key);
+  listNonPrimaries(key: string): NodeId[] {
+    const primaries = this.listPrimaries(key);
     return [...this.nodes.keys()].sort().filter((node) => !primaries.includes(node));
   }
 
   /** Sets whether all nodes and clients consider this node to be up, regardless of its state. */
-  believe(node: NodeId, isUp: boolean): void {
+  setBelievedUp(node: NodeId, isUp: boolean): void {
     if (isUp) this.#down.delete(node);
     else this.#down.add(node);
     for (const listener of this.#listeners) listener(node, isUp);
@@ -222,36 +222,36 @@ export class SmallCluster {
   }
 
   /** Returns the values of the key that the node stores locally. */
-  async held(node: NodeId, key: string): Promise<string[]> {
+  async readStored(node: NodeId, key: string): Promise<string[]> {
     const set = await this.nodes.get(node)!.held(this.keyspace.name, bytes(key));
     if (set === undefined) return [];
     const { conflicts } = this.keyspace;
     assert(conflicts !== "linearizable", "a linearizable keyspace stores no version sets");
     const policy = createPolicy(conflicts);
     const { siblings } = policy.read(policy.decode(set));
-    return texts(siblings.map((version) => version.value()));
+    return toSortedTexts(siblings.map((version) => version.value()));
   }
 
   /** Kills the node's process and marks it as down. Its stored data survives. */
   kill(node: NodeId): void {
     this.world.machines.get(node)!.kill();
-    this.believe(node, false);
+    this.setBelievedUp(node, false);
   }
 
   /** Restarts the node and marks it as up. */
-  async restore(node: NodeId): Promise<void> {
+  async restart(node: NodeId): Promise<void> {
     this.world.machines.get(node)!.recover();
     await this.sleep(200);
-    this.believe(node, true);
+    this.setBelievedUp(node, true);
   }
 
   /** Deletes the key directly from the node's engine, without the node noticing. */
-  async lose(node: NodeId, key: string): Promise<void> {
+  async loseKey(node: NodeId, key: string): Promise<void> {
     await this.#engines.get(node)!.delete(bytes(key));
   }
 
   /** Returns the records and bytes of the keyspace, summed over all nodes. */
-  stored(): { readonly records: number; readonly bytes: number } {
+  sumStored(): { readonly records: number; readonly bytes: number } {
     const stats = [...this.#engines.values()].map((engine) => engine.stats());
     return {
       records: stats.reduce((sum, { keys }) => sum + keys!, 0),
@@ -265,18 +265,18 @@ export class SmallCluster {
     });
   }
 
-  #upFor(node: NodeId): NodeId {
+  #findUpNode(node: NodeId): NodeId {
     if (!this.#down.has(node)) return node;
     return [...this.nodes.keys()].sort().find((other) => !this.#down.has(other))!;
   }
 
-  #failable(node: NodeId, dir: string, engine: Engine): Engine {
+  #injectFailures(node: NodeId, dir: string, engine: Engine): Engine {
     this.engines.set(`${node} ${dir}`, engine);
     const refuse = (): never => {
       throw Object.assign(new Error("the disk is full"), { code: "ENGINE_NO_SPACE" });
     };
     const put = engine.put.bind(engine);
-    engine.put = (key, value) => (this.failing.has(node) ? refuse() : put(key, value));
+    engine.put = (key, value) => (this.failingWrites.has(node) ? refuse() : put(key, value));
     const get = engine.get.bind(engine);
     engine.get = (key, snapshot) => (this.failingReads.has(node) ? refuse() : get(key, snapshot));
     return engine;
@@ -284,8 +284,8 @@ export class SmallCluster {
 }
 
 /** Starts a cluster, and runs the script to completion once all nodes are up. */
-export async function inCluster(
-  options: SmallOptions,
+export async function runInCluster(
+  options: SmallClusterOptions,
   script: (cluster: SmallCluster) => Promise<void>,
 ): Promise<void> {
   const cluster = new SmallCluster(options, await loadEngine(options.engine ?? "memory"));
@@ -303,7 +303,7 @@ export async function inCluster(
       },
     );
   });
-  await world.run(1, SCRIPT_MS, () => outcome !== "running");
+  await world.run(1, SCRIPT_TIMEOUT_MS, () => outcome !== "running");
   if (typeof outcome === "object") throw (outcome as { error: unknown }).error;
   assert.equal(outcome, "done", "the script must finish within the virtual time limit");
   assert.deepEqual(world.errors, [], "no process may fail");

@@ -8,7 +8,11 @@ import type { Random } from "../../../workloads/random.ts";
 /** The planned rings, keyed by their nodes and placement rules. */
 const RINGS = new Map<string, Ring>();
 
-export function ringOf(members: readonly RingNode[], rules: PlacementRules, random: Random): Ring {
+export function getCachedRing(
+  members: readonly RingNode[],
+  rules: PlacementRules,
+  random: Random,
+): Ring {
   const name = JSON.stringify([members, rules]);
   const planned =
     RINGS.get(name) ??

@@ -1,11 +1,11 @@
 // The graceful shutdown of a node.
 
 import { expect, test } from "vitest";
-import { bytes, inCluster } from "./small-cluster.ts";
+import { bytes, runInCluster } from "./small-cluster.ts";
 
 test("a stopping node finishes open requests, rejects new ones, and then exits", async () => {
-  await inCluster({ nodes: { dc1: 3 } }, async (cluster) => {
-    const [first, other] = cluster.primariesOf("k");
+  await runInCluster({ nodes: { dc1: 3 } }, async (cluster) => {
+    const [first, other] = cluster.listPrimaries("k");
     const client = cluster.client({ at: first! });
     // The write needs all replicas, and one of them is slow.
     const all = { consistency: { level: "ALL" } } as const;

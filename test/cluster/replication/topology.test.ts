@@ -4,13 +4,13 @@ import { foundingOwnership } from "../../../cluster/ownership/ownership.ts";
 import { Topology, topologyOf } from "../../../cluster/replication/topology.ts";
 import { fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf } from "../../../cluster/ring/ring.ts";
-import { racksOf, ringOf } from "../ring/clusters.ts";
-import { keyspaceOf } from "./contacts.ts";
+import { createEvenRing, createRacks } from "../ring/clusters.ts";
+import { createUsersKeyspace } from "./contacts.ts";
 
-const nodes = [...racksOf([2, 2], "a"), ...racksOf([1, 1], "b")];
+const nodes = [...createRacks([2, 2], "a"), ...createRacks([1, 1], "b")];
 const owners = ["a0-0", "b0-0", "a1-0", "a0-1", "b1-0", "a1-1", "a0-0", "a0-1"];
-const ring = ringOf(nodes, owners);
-const keyspace = keyspaceOf({ a: 3, b: 1 });
+const ring = createEvenRing(nodes, owners);
+const keyspace = createUsersKeyspace({ a: 3, b: 1 });
 const keys = Array.from({ length: 200 }, (_, i) => new TextEncoder().encode(`key ${i}`));
 
 describe("a topology", () => {
@@ -49,24 +49,24 @@ describe("a topology", () => {
 });
 
 test("pending nodes are listed once, after the primaries, and only for writes", () => {
-  const asked: number[] = [];
+  const queriedVnodes: number[] = [];
   const topology = new Topology(ring, keyspace, (vnode) => {
-    asked.push(vnode);
+    queriedVnodes.push(vnode);
     return vnode === 0 ? ["b1-0", "a0-0", "b1-0", "a1-1"] : [];
   });
   const contacts = topology.contactsOf(0);
   const primaries = contacts.filter(({ role }) => role === "primary").map(({ node }) => node);
   expect(primaries).toEqual(new PreferenceLists(ring, keyspace.replicas).at(0).nodes);
-  const coming = ["b1-0", "a1-1"].filter((node) => !primaries.includes(node));
+  const pendingNodes = ["b1-0", "a1-1"].filter((node) => !primaries.includes(node));
   expect(contacts.slice(primaries.length)).toEqual(
-    coming.map((node) => ({ node, dc: node[0], role: "pending" })),
+    pendingNodes.map((node) => ({ node, dc: node[0], role: "pending" })),
   );
-  expect(coming.length).toBeGreaterThan(0);
-  const key = keys.find((one) => topology.vnodeOf(one) === 0)!;
+  expect(pendingNodes.length).toBeGreaterThan(0);
+  const key = keys.find((candidate) => topology.vnodeOf(candidate) === 0)!;
   expect(topology.primariesOf(key)).toEqual(contacts.slice(0, primaries.length));
   expect(topology.primariesOf(key)).toBe(topology.primariesOf(key));
   expect(topology.contactsOf(0)).toBe(contacts);
-  expect(asked).toEqual([0]);
+  expect(queriedVnodes).toEqual([0]);
 });
 
 test("a pending node that is not in the ring fails an assertion", () => {
@@ -76,19 +76,19 @@ test("a pending node that is not in the ring fails an assertion", () => {
 
 test("replicas in a data centre without nodes are rejected, naming the data centre", () => {
   const founding = foundingOwnership("c", ring, ["a0-0"]);
-  const make = () => topologyOf(founding, keyspaceOf({ a: 2, c: 1 }));
+  const make = () => topologyOf(founding, createUsersKeyspace({ a: 2, c: 1 }));
   expect(make).toThrow(ClusterError);
   expect(make).toThrow(
     'keyspace "users" requires 1 replicas in data centre "c", which has no nodes; use one of a, b',
   );
-  expect(topologyOf(founding, keyspaceOf({ a: 2, c: 0 })).n).toBe(2);
+  expect(topologyOf(founding, createUsersKeyspace({ a: 2, c: 0 })).n).toBe(2);
   // At a later epoch this is accepted, because the data centre may have been lost.
   const later = { ...founding, epoch: founding.epoch + 3 };
-  expect(topologyOf(later, keyspaceOf({ a: 2, c: 1 })).n).toBe(3);
+  expect(topologyOf(later, createUsersKeyspace({ a: 2, c: 1 })).n).toBe(3);
 });
 
 test("with fewer nodes than replicas, the contact list is shorter but N is unchanged", () => {
-  const topology = new Topology(ring, keyspaceOf({ b: 5 }));
+  const topology = new Topology(ring, createUsersKeyspace({ b: 5 }));
   expect(topology.n).toBe(5);
   expect(topology.contactsOf(0)).toHaveLength(2);
 });

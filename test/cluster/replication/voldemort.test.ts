@@ -7,12 +7,12 @@ import { hintsScenario } from "../../../cluster/simulation/scenarios/hints.ts";
 import { drawPlan } from "../../../cluster/simulation/simulate.ts";
 import { Random } from "../../../workloads/random.ts";
 import { isNightly, runScenario } from "../simulation/run-scenario.ts";
-import { bytes, inCluster } from "./small-cluster.ts";
+import { bytes, runInCluster } from "./small-cluster.ts";
 
 const MINUTES = isNightly ? 1 : 0.05;
 
 /** Describes the configuration that a seed draws: data centres, N in each, R and W. */
-function configurationOf(seed: number): string {
+function describeConfiguration(seed: number): string {
   const plan = drawPlan(hintsScenario, new Random(seed), MINUTES) as ClusterPlan;
   const { keyspace, requestSettings } = plan.shape;
   const centres = Object.values(keyspace.replicas);
@@ -23,17 +23,17 @@ function configurationOf(seed: number): string {
 }
 
 /** Returns the first seed that draws each of the 18 configurations. */
-function seedsOfAll(): Map<string, number> {
+function findSeedPerConfiguration(): Map<string, number> {
   const seeds = new Map<string, number>();
   for (let seed = 1; seeds.size < 18; seed++) {
-    const configuration = configurationOf(seed);
+    const configuration = describeConfiguration(seed);
     if (!seeds.has(configuration)) seeds.set(configuration, seed);
   }
   return seeds;
 }
 
 describe("LongHintedHandoffTest", () => {
-  const seeds = [...seedsOfAll()];
+  const seeds = [...findSeedPerConfiguration()];
   // Outside the nightly run, test only every sixth configuration.
   test.each(seeds.filter((_, i) => isNightly || i % 6 === 0))(
     "%s: no put is lost while nodes are down, are slow or lose their disks",
@@ -68,26 +68,26 @@ describe("HintedHandoffSendHintTest", () => {
         Array.from({ length: centres }, (_, i) => [`dc${i + 1}`, 9 / centres]),
       );
       // A data centre cannot have more replicas than nodes.
-      const each = Math.min(n, 9 / centres);
-      const replicas = Object.fromEntries(Object.keys(nodes).map((dc) => [dc, each]));
+      const replicasPerCentre = Math.min(n, 9 / centres);
+      const replicas = Object.fromEntries(Object.keys(nodes).map((dc) => [dc, replicasPerCentre]));
       const keyspace = { quorum: "sloppy", replicas } as const;
-      await inCluster({ nodes, keyspace }, async (cluster) => {
+      await runInCluster({ nodes, keyspace }, async (cluster) => {
         const down = ["n1", "n4", "n7", "n8"];
-        for (const node of down) cluster.believe(node, false);
+        for (const node of down) cluster.setBelievedUp(node, false);
         const keys = Array.from({ length: 40 }, (_, i) => `key ${i}`);
         const client = cluster.client();
         const consistency = { count: w };
         for (const key of keys) await client.put("data", bytes(key), bytes(key), { consistency });
-        for (const node of down) cluster.believe(node, true);
+        for (const node of down) cluster.setBelievedUp(node, true);
         await cluster.sleep(5000);
         for (const key of keys) {
-          for (const node of cluster.primariesOf(key)) {
-            expect(await cluster.held(node, key), `${key} on ${node}`).toEqual([key]);
+          for (const node of cluster.listPrimaries(key)) {
+            expect(await cluster.readStored(node, key), `${key} on ${node}`).toEqual([key]);
           }
         }
-        const accounts = [...cluster.nodes.values()].map((node) => node.stats().hints);
-        expect(accounts.reduce((sum, { stored }) => sum + stored, 0)).toBeGreaterThan(10);
-        expect(accounts.reduce((sum, { pending }) => sum + pending, 0)).toBe(0);
+        const counters = [...cluster.nodes.values()].map((node) => node.stats().hints);
+        expect(counters.reduce((sum, { stored }) => sum + stored, 0)).toBeGreaterThan(10);
+        expect(counters.reduce((sum, { pending }) => sum + pending, 0)).toBe(0);
       });
     },
   );

@@ -5,7 +5,7 @@ import { Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 /**
  * Returns nodes of capacity 1 in one data centre. `counts` has the number of nodes in each rack.
  */
-export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
+export function createRacks(counts: readonly number[], dc = "a"): RingNode[] {
   return counts.flatMap((count, rack) =>
     Array.from({ length: count }, (_, i) => ({
       id: `${dc}${rack}-${i}`,
@@ -17,7 +17,7 @@ export function racksOf(counts: readonly number[], dc = "a"): RingNode[] {
 }
 
 /** Returns nodes with the given capacities in one data centre, each in its own rack. */
-export function weighted(capacities: readonly number[], dc = "a"): RingNode[] {
+export function createWeightedNodes(capacities: readonly number[], dc = "a"): RingNode[] {
   return capacities.map((capacity, i) => {
     const id = `${dc}${String(i).padStart(3, "0")}`;
     return { id, capacity, rack: id, dc };
@@ -25,7 +25,11 @@ export function weighted(capacities: readonly number[], dc = "a"): RingNode[] {
 }
 
 /** Returns a ring of equally sized vnodes. `owners` has the node id of each vnode. */
-export function ringOf(nodes: readonly RingNode[], owners: readonly string[], epoch = 1): Ring {
+export function createEvenRing(
+  nodes: readonly RingNode[],
+  owners: readonly string[],
+  epoch = 1,
+): Ring {
   const width = 2 ** 32 / owners.length;
   const ids = nodes.map(({ id }) => id).sort();
   return new Ring({
@@ -38,12 +42,12 @@ export function ringOf(nodes: readonly RingNode[], owners: readonly string[], ep
 }
 
 /** Returns the id of each vnode's owner, in ring order. */
-export function ownersOf(ring: Ring): string[] {
+export function listOwners(ring: Ring): string[] {
   return Array.from(ring.owners, (owner) => ring.nodes[owner]!.id);
 }
 
 /** Returns the number of vnodes of each node, ordered by node id. */
-export function countsOf(ring: Ring): number[] {
+export function countVnodes(ring: Ring): number[] {
   const counts = ring.nodes.map(() => 0);
   for (const owner of ring.owners) counts[owner]!++;
   return counts;

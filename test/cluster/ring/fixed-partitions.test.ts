@@ -13,12 +13,12 @@ import {
   type RingNode,
 } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { countsOf, racksOf, weighted } from "./clusters.ts";
+import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 30 : 6;
-const THREE: PlacementRules = { replicas: { a: 3 } };
+const THREE_REPLICAS: PlacementRules = { replicas: { a: 3 } };
 
-function expectSound(ring: Ring, { replicas }: PlacementRules): void {
+function expectValidRing(ring: Ring, { replicas }: PlacementRules): void {
   const lists = new PreferenceLists(ring, replicas);
   expect(checkOwnership(ring)).toEqual([]);
   expect(checkLists(ring, replicas, (vnode) => lists.at(vnode))).toEqual([]);
@@ -34,36 +34,48 @@ describe("each node's share is proportional to its capacity", () => {
     "%i partitions on capacities %j: every share is within 5 % of its target",
     (size, capacities) => {
       const { ring, imbalance } = plan(
-        ...[undefined, weighted(capacities), THREE, fixedPartitions(size), new Random(1)],
+        ...[
+          undefined,
+          createWeightedNodes(capacities),
+          THREE_REPLICAS,
+          fixedPartitions(size),
+          new Random(1),
+        ],
       );
       const sum = capacities.reduce((a, b) => a + b, 0);
-      countsOf(ring).forEach((count, i) => {
-        const due = (size * capacities[i]!) / sum;
-        expect(Math.abs(count - due)).toBeLessThan(1);
-        expect(Math.abs(count / due - 1)).toBeLessThan(0.05);
+      countVnodes(ring).forEach((count, i) => {
+        const target = (size * capacities[i]!) / sum;
+        expect(Math.abs(count - target)).toBeLessThan(1);
+        expect(Math.abs(count / target - 1)).toBeLessThan(0.05);
       });
       expect(imbalance.ownership.heaviest).toBeLessThan(1.05);
       expect(imbalance.ownership.lightest).toBeGreaterThan(0.95);
-      expectSound(ring, THREE);
+      expectValidRing(ring, THREE_REPLICAS);
     },
   );
 
   test("a node with over a third of the capacity gets its share, with violations", () => {
     const { ring, violations, imbalance } = plan(
-      ...[undefined, weighted([6, 1, 1, 1, 1]), THREE, fixedPartitions(64), new Random(1)],
+      ...[
+        undefined,
+        createWeightedNodes([6, 1, 1, 1, 1]),
+        THREE_REPLICAS,
+        fixedPartitions(64),
+        new Random(1),
+      ],
     );
-    expect(Math.max(...countsOf(ring))).toBeGreaterThanOrEqual(38);
+    expect(Math.max(...countVnodes(ring))).toBeGreaterThanOrEqual(38);
     expect(violations.node).toBeGreaterThan(0);
     expect(violations.listed[0]).toMatchObject({ kind: "node", dc: "a" });
     // The node holds one replica of every key, less than its target of 3 * 0.6 = 1.8 replicas.
     expect(imbalance.replicas.lightest).toBeCloseTo(1 / 1.8);
-    expectSound(ring, THREE);
+    expectValidRing(ring, THREE_REPLICAS);
   });
 });
 
 test("with fewer nodes than replicas, every node holds a replica of every key", () => {
   const { imbalance, violations } = plan(
-    ...[undefined, weighted([1, 1]), THREE, fixedPartitions(16), new Random(1)],
+    ...[undefined, createWeightedNodes([1, 1]), THREE_REPLICAS, fixedPartitions(16), new Random(1)],
   );
   expect(imbalance.replicas).toEqual({ heaviest: 1, lightest: 1 });
   expect(violations).toEqual({ node: 0, rack: 0, dc: 1, listed: [{ kind: "dc", dc: "a" }] });
@@ -72,23 +84,27 @@ test("with fewer nodes than replicas, every node holds a replica of every key", 
 test("the load of a failed node is spread over many fallback nodes", () => {
   const rules: PlacementRules = { replicas: { a: 3 } };
   const { ring } = plan(
-    ...[undefined, racksOf([2, 2, 2, 2, 2, 2]), rules, fixedPartitions(256), new Random(1)],
+    ...[undefined, createRacks([2, 2, 2, 2, 2, 2]), rules, fixedPartitions(256), new Random(1)],
   );
   const lists = new PreferenceLists(ring, rules.replicas);
   for (const { id: failed } of ring.nodes) {
-    const standIns = new Set<string>();
+    const fallbacks = new Set<string>();
     for (let vnode = 0; vnode < 256; vnode++) {
       const { replicas } = activeList(ring, vnode, lists.at(vnode), (node) => node !== failed);
-      for (const { node, standsInFor } of replicas) if (standsInFor) standIns.add(node);
+      for (const { node, standsInFor } of replicas) if (standsInFor) fallbacks.add(node);
     }
-    expect(standIns.size, failed).toBeGreaterThan(6);
+    expect(fallbacks.size, failed).toBeGreaterThan(6);
   }
 });
 
 describe("data centres", () => {
   // If a data centre had exactly as many racks as replicas, its number of partitions would have to
   // be a multiple of that count to avoid violations.
-  const nodes = [...racksOf([2, 2, 2, 1]), ...racksOf([1, 1, 1, 2], "b"), ...racksOf([3], "c")];
+  const nodes = [
+    ...createRacks([2, 2, 2, 1]),
+    ...createRacks([1, 1, 1, 2], "b"),
+    ...createRacks([3], "c"),
+  ];
   const rules: PlacementRules = { replicas: { a: 3, b: 2, c: 1 } };
 
   test("each place their replicas in distinct racks, with an even load", () => {
@@ -98,7 +114,7 @@ describe("data centres", () => {
     expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
     expect(imbalance.replicas.heaviest).toBeLessThan(1.05);
     expect(imbalance.replicas.lightest).toBeGreaterThan(0.95);
-    expectSound(ring, rules);
+    expectValidRing(ring, rules);
   });
 
   test("all give partitions to a node that joins one of them, and little else moves", () => {
@@ -109,28 +125,28 @@ describe("data centres", () => {
     expect(checkMovement(first.ring, next.ring, 0.01)).toEqual([]);
     expect(next.violations).toMatchObject({ node: 0, rack: 0, dc: 0 });
     expect(new Set(next.moves.map(({ from }) => from[0]))).toEqual(new Set(["a", "b", "c"]));
-    expectSound(next.ring, rules);
+    expectValidRing(next.ring, rules);
   });
 
   test("are reported while they have too few nodes, and can be added later", () => {
     const strategy = fixedPartitions(256);
-    const first = plan(undefined, racksOf([2, 2, 2, 1]), rules, strategy, new Random(1));
+    const first = plan(undefined, createRacks([2, 2, 2, 1]), rules, strategy, new Random(1));
     expect(first.violations.dc).toBe(3);
     expect(first.violations.listed).toContainEqual({ kind: "dc", dc: "b" });
     const next = plan(first.ring, nodes, rules, strategy, new Random(2));
     expect(next.violations).toMatchObject({ node: 0, rack: 0, dc: 0 });
     expect(checkMovement(first.ring, next.ring, 0.02)).toEqual([]);
-    expectSound(next.ring, rules);
+    expectValidRing(next.ring, rules);
   });
 
   test("may use the same rack names without a conflict", () => {
-    const same = [...racksOf([1, 1]), ...racksOf([1, 1], "b")];
+    const same = [...createRacks([1, 1]), ...createRacks([1, 1], "b")];
     const both: PlacementRules = { replicas: { a: 2, b: 2 } };
     const { ring, violations } = plan(
       ...[undefined, same, both, fixedPartitions(64), new Random(1)],
     );
     expect(violations.rack).toBe(0);
-    expectSound(ring, both);
+    expectValidRing(ring, both);
   });
 });
 
@@ -148,11 +164,11 @@ test("random clusters have valid preference lists and proportional shares", () =
       }
       const rules = { replicas: { a: random.nextBelow(5), b: 2 } };
       const { ring } = plan(current, nodes, rules, strategy, random.split(step));
-      expectSound(ring, rules);
+      expectValidRing(ring, rules);
       const sum = nodes.reduce((total, { capacity }) => total + capacity, 0);
-      countsOf(ring).forEach((count, i) => {
-        const due = (64 * ring.nodes[i]!.capacity) / sum;
-        expect(Math.abs(count - due), `seed ${seed}, step ${step}`).toBeLessThan(1 + 1e-6);
+      countVnodes(ring).forEach((count, i) => {
+        const target = (64 * ring.nodes[i]!.capacity) / sum;
+        expect(Math.abs(count - target), `seed ${seed}, step ${step}`).toBeLessThan(1 + 1e-6);
       });
       current = ring;
     }
@@ -160,30 +176,36 @@ test("random clusters have valid preference lists and proportional shares", () =
 });
 
 describe("a plan", () => {
-  const nodes = racksOf([3, 2, 2, 2]);
+  const nodes = createRacks([3, 2, 2, 2]);
   const strategy = fixedPartitions(128);
-  const make = (of: readonly RingNode[], seed: number) =>
-    encodeRing(plan(undefined, of, THREE, strategy, new Random(seed)).ring);
+  const planAndEncode = (members: readonly RingNode[], seed: number) =>
+    encodeRing(plan(undefined, members, THREE_REPLICAS, strategy, new Random(seed)).ring);
 
   test("depends only on the seed and the set of nodes, not on their order", () => {
-    expect(make(nodes, 1)).toBe(make([...nodes].reverse(), 1));
-    expect(make(nodes, 1)).not.toBe(make(nodes, 2));
+    expect(planAndEncode(nodes, 1)).toBe(planAndEncode([...nodes].reverse(), 1));
+    expect(planAndEncode(nodes, 1)).not.toBe(planAndEncode(nodes, 2));
   });
 
   test("moves nothing if no improvement is possible, even with violations", () => {
-    const hard = racksOf([1, 5]);
-    for (const cluster of [nodes, hard]) {
-      const first = plan(undefined, cluster, THREE, strategy, new Random(1));
-      const second = plan(first.ring, cluster, THREE, strategy, new Random(2));
+    const unsolvable = createRacks([1, 5]);
+    for (const cluster of [nodes, unsolvable]) {
+      const first = plan(undefined, cluster, THREE_REPLICAS, strategy, new Random(1));
+      const second = plan(first.ring, cluster, THREE_REPLICAS, strategy, new Random(2));
       expect(second.ring).toBe(first.ring);
       expect(second.moves).toEqual([]);
     }
   });
 
   test("for 1024 partitions on 24 nodes finishes without violations", () => {
-    const many = racksOf([4, 4, 4, 4, 4, 4]);
-    const first = plan(undefined, many, THREE, fixedPartitions(1024), new Random(1));
-    const next = plan(first.ring, many.slice(1), THREE, fixedPartitions(1024), new Random(2));
+    const many = createRacks([4, 4, 4, 4, 4, 4]);
+    const first = plan(undefined, many, THREE_REPLICAS, fixedPartitions(1024), new Random(1));
+    const next = plan(
+      first.ring,
+      many.slice(1),
+      THREE_REPLICAS,
+      fixedPartitions(1024),
+      new Random(2),
+    );
     expect(next.violations.node + next.violations.rack).toBe(0);
   });
 });
@@ -196,12 +218,16 @@ describe("the planner rejects", () => {
   });
 
   test("a change in the number of partitions, and more nodes than partitions", () => {
-    const { ring } = plan(...[undefined, racksOf([3]), THREE, fixedPartitions(8), new Random(1)]);
-    const wrong = expect.objectContaining({ code: "RING_OPTIONS" });
-    expect(() => plan(ring, racksOf([3]), THREE, fixedPartitions(16), new Random(1))).toThrow(
-      wrong,
+    const { ring } = plan(
+      ...[undefined, createRacks([3]), THREE_REPLICAS, fixedPartitions(8), new Random(1)],
     );
-    expect(() => plan(ring, racksOf([9]), THREE, fixedPartitions(8), new Random(1))).toThrow(wrong);
+    const optionsError = expect.objectContaining({ code: "RING_OPTIONS" });
+    expect(() =>
+      plan(ring, createRacks([3]), THREE_REPLICAS, fixedPartitions(16), new Random(1)),
+    ).toThrow(optionsError);
+    expect(() =>
+      plan(ring, createRacks([9]), THREE_REPLICAS, fixedPartitions(8), new Random(1)),
+    ).toThrow(optionsError);
   });
 
   test.each([
@@ -210,17 +236,17 @@ describe("the planner rejects", () => {
     ["infinite capacity", [{ id: "n", capacity: Number.POSITIVE_INFINITY, rack: "r", dc: "a" }]],
     ["an empty id", [{ id: "", capacity: 1, rack: "r", dc: "a" }]],
     ["an empty rack", [{ id: "n", capacity: 1, rack: "", dc: "a" }]],
-    ["a duplicate id", [...racksOf([1]), ...racksOf([1])]],
+    ["a duplicate id", [...createRacks([1]), ...createRacks([1])]],
   ])("a node list with %s", (_, nodes) => {
-    expect(() => plan(undefined, nodes, THREE, fixedPartitions(8), new Random(1))).toThrow(
+    expect(() => plan(undefined, nodes, THREE_REPLICAS, fixedPartitions(8), new Random(1))).toThrow(
       expect.objectContaining({ code: "RING_NODES" }),
     );
   });
 
   test.each([-1, 1.5, 33])("%f replicas", (replicas) => {
     const rules = { replicas: { a: replicas } };
-    expect(() => plan(undefined, racksOf([1]), rules, fixedPartitions(8), new Random(1))).toThrow(
-      expect.objectContaining({ code: "RING_RULES" }),
-    );
+    expect(() =>
+      plan(undefined, createRacks([1]), rules, fixedPartitions(8), new Random(1)),
+    ).toThrow(expect.objectContaining({ code: "RING_RULES" }));
   });
 });

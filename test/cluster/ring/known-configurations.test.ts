@@ -8,10 +8,10 @@ import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";
 import { plan } from "../../../cluster/ring/plan.ts";
 import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { countsOf, ownersOf, racksOf, ringOf } from "./clusters.ts";
+import { countVnodes, createEvenRing, createRacks, listOwners } from "./clusters.ts";
 
 /** Counts the repeats of the middle one of 2n - 1 labels, over all windows of n that contain it. */
-function collisions(around: readonly unknown[], n: number): number {
+function countCollisions(around: readonly unknown[], n: number): number {
   const middle = around[n - 1];
   let count = 0;
   for (let start = 0; start < n; start++) {
@@ -20,11 +20,11 @@ function collisions(around: readonly unknown[], n: number): number {
   return count;
 }
 
-function violationsOf(labels: readonly string[], n: number): number {
+function countViolations(labels: readonly string[], n: number): number {
   const at = (i: number) => labels[(i + labels.length) % labels.length];
   let sum = 0;
   labels.forEach((_, i) => {
-    sum += collisions(
+    sum += countCollisions(
       Array.from({ length: 2 * n - 1 }, (_, k) => at(i - n + 1 + k)),
       n,
     );
@@ -32,9 +32,9 @@ function violationsOf(labels: readonly string[], n: number): number {
   return sum;
 }
 
-function racksAlong(ring: Ring, dc = "a"): string[] {
+function listRacksInRingOrder(ring: Ring, dc = "a"): string[] {
   const nodes = new Map(ring.nodes.map((node) => [node.id, node]));
-  return ownersOf(ring).flatMap((id) => (nodes.get(id)!.dc === dc ? nodes.get(id)!.rack : []));
+  return listOwners(ring).flatMap((id) => (nodes.get(id)!.dc === dc ? nodes.get(id)!.rack : []));
 }
 
 function planFresh(size: number, nodes: readonly RingNode[], n: number, racksApart = n) {
@@ -43,27 +43,27 @@ function planFresh(size: number, nodes: readonly RingNode[], n: number, racksApa
 }
 
 test("the violation count matches the published example", () => {
-  expect(collisions([1, 0, 1, 1, 1], 3)).toBe(4);
+  expect(countCollisions([1, 0, 1, 1, 1], 3)).toBe(4);
 });
 
 test("the planner's violation count matches this file's reference count", () => {
   const random = new Random(5);
   for (let round = 0; round < 50; round++) {
-    const nodes = racksOf([2, 1, 2]);
+    const nodes = createRacks([2, 1, 2]);
     const owners = Array.from({ length: 16 }, () => nodes[random.nextBelow(5)]!.id);
-    const ring = ringOf(nodes, owners);
+    const ring = createEvenRing(nodes, owners);
     const rules = { replicas: { a: 3 }, racksApart: { a: 3 } };
     const { node, rack } = fixedPartitions(16).violations(ring, rules);
     expect([rack, node]).toEqual([
-      violationsOf(racksAlong(ring), 3),
-      violationsOf(ownersOf(ring), 3),
+      countViolations(listRacksInRingOrder(ring), 3),
+      countViolations(listOwners(ring), 3),
     ]);
   }
 });
 
 // Columns: ring size, nodes in each rack, n, and the maximum number of rack violations. No case may
 // have a node violation.
-const HARD: [number, number[], number, number][] = [
+const HARD_CASES: [number, number[], number, number][] = [
   [16, [4, 3, 3, 2], 3, 0],
   [32, [3, 2, 1, 4, 3], 3, 0],
   [32, [5, 6, 5, 1, 1], 3, 0],
@@ -87,7 +87,7 @@ const HARD: [number, number[], number, number][] = [
   // The remaining case has 48 partitions, which is not a power of two; it is tested below.
 ];
 
-const ZERO: [number, number[], number, number][] = [
+const LOCATION_CASES: [number, number[], number, number][] = [
   ...[64, 128, 256, 512, 1024].flatMap((size): [number, number[], number, number][] => [
     [size, [2, 2, 2, 2, 2], 4, 4],
     [size, [2, 2, 2, 2], 4, 4],
@@ -103,34 +103,38 @@ const ZERO: [number, number[], number, number][] = [
 ];
 
 describe("known_hard_tests", () => {
-  test.each(HARD)(
+  test.each(HARD_CASES)(
     "%i partitions on racks %j, n %i: at most %i rack violations",
-    (size, config, n, most) => {
-      const { ring, violations } = planFresh(size, racksOf(config), n);
-      expect(violationsOf(racksAlong(ring), n)).toBeLessThanOrEqual(most);
-      expect(violationsOf(ownersOf(ring), n)).toBe(0);
-      expect(violations).toMatchObject({ rack: violationsOf(racksAlong(ring), n), node: 0, dc: 0 });
+    (size, config, n, maxViolations) => {
+      const { ring, violations } = planFresh(size, createRacks(config), n);
+      expect(countViolations(listRacksInRingOrder(ring), n)).toBeLessThanOrEqual(maxViolations);
+      expect(countViolations(listOwners(ring), n)).toBe(0);
+      expect(violations).toMatchObject({
+        rack: countViolations(listRacksInRingOrder(ring), n),
+        node: 0,
+        dc: 0,
+      });
       expectBalanced(ring);
     },
   );
 
   test("48 of 64 partitions on racks [4,3,3,3], n 4: no violations", () => {
-    const others = racksOf([1, 1], "b").map((node) => ({ ...node, capacity: 13 / 6 }));
-    const nodes = [...racksOf([4, 3, 3, 3]), ...others];
+    const others = createRacks([1, 1], "b").map((node) => ({ ...node, capacity: 13 / 6 }));
+    const nodes = [...createRacks([4, 3, 3, 3]), ...others];
     const { ring, violations } = planFresh(64, nodes, 4);
-    expect(racksAlong(ring)).toHaveLength(48);
-    expect(violationsOf(racksAlong(ring), 4)).toBe(0);
+    expect(listRacksInRingOrder(ring)).toHaveLength(48);
+    expect(countViolations(listRacksInRingOrder(ring), 4)).toBe(0);
     expect(violations).toMatchObject({ rack: 0, node: 0 });
   });
 });
 
 describe("riak_core's location tests have no violations, including at the wrap-around", () => {
-  test.each(ZERO)(
+  test.each(LOCATION_CASES)(
     "%i partitions on racks %j, n %i, %i distinct racks required",
     (size, config, n, locations) => {
-      const { ring, violations } = planFresh(size, racksOf(config), n, locations);
-      expect(violationsOf(racksAlong(ring), locations)).toBe(0);
-      expect(violationsOf(ownersOf(ring), n)).toBe(0);
+      const { ring, violations } = planFresh(size, createRacks(config), n, locations);
+      expect(countViolations(listRacksInRingOrder(ring), locations)).toBe(0);
+      expect(countViolations(listOwners(ring), n)).toBe(0);
       expect(violations).toEqual({ node: 0, rack: 0, dc: 0, listed: [] });
       expectBalanced(ring);
     },
@@ -154,7 +158,7 @@ test("configurations that meet riak_core's solvability condition have no violati
     // That is not sufficient on its own: a rack can own at most one of every n partitions.
     if (Math.floor(size / nodes) * Math.max(...config) > Math.floor(size / n)) continue;
     tried++;
-    const { violations } = planFresh(size, racksOf(config), n);
+    const { violations } = planFresh(size, createRacks(config), n);
     expect(violations, `${size} partitions on ${config}, n ${n}`).toMatchObject({
       rack: 0,
       node: 0,
@@ -164,34 +168,34 @@ test("configurations that meet riak_core's solvability condition have no violati
 });
 
 test("an unsolvable configuration gives a balanced ring, and reports rack violations", () => {
-  const { ring, violations } = planFresh(16, racksOf([1, 5]), 2);
+  const { ring, violations } = planFresh(16, createRacks([1, 5]), 2);
   expectBalanced(ring);
-  expect(violationsOf(ownersOf(ring), 2)).toBe(0);
-  expect(violations.rack).toBe(violationsOf(racksAlong(ring), 2));
+  expect(countViolations(listOwners(ring), 2)).toBe(0);
+  expect(violations.rack).toBe(countViolations(listRacksInRingOrder(ring), 2));
   expect(violations.rack).toBeGreaterThan(0);
   for (const { kind, vnode, nodes } of violations.listed) {
     expect(kind).toBe("rack");
-    expect(ownersOf(ring)[vnode!]).toBe(nodes![0]);
-    expect(ownersOf(ring)[(vnode! + 1) % 16]).toBe(nodes![1]);
+    expect(listOwners(ring)[vnode!]).toBe(nodes![0]);
+    expect(listOwners(ring)[(vnode! + 1) % 16]).toBe(nodes![1]);
   }
 });
 
 test("5 nodes on 16 partitions have no violation at the wrap-around", () => {
-  const { ring } = planFresh(16, racksOf([1, 1, 1, 1, 1]), 3);
-  expect(violationsOf(ownersOf(ring), 3)).toBe(0);
+  const { ring } = planFresh(16, createRacks([1, 1, 1, 1, 1]), 3);
+  expect(countViolations(listOwners(ring), 3)).toBe(0);
 });
 
 test("growing from 4 to 5 nodes on 32 partitions gives shares of 7, 7, 6, 6, 6", () => {
   const rules = { replicas: { a: 3 } };
   const strategy = fixedPartitions(32);
-  const four = plan(undefined, racksOf([1, 1, 1, 1]), rules, strategy, new Random(1));
-  const five = plan(four.ring, racksOf([1, 1, 1, 1, 1]), rules, strategy, new Random(2));
-  expect(countsOf(five.ring).sort()).toEqual([6, 6, 6, 7, 7]);
-  expect(violationsOf(ownersOf(five.ring), 3)).toBe(0);
+  const four = plan(undefined, createRacks([1, 1, 1, 1]), rules, strategy, new Random(1));
+  const five = plan(four.ring, createRacks([1, 1, 1, 1, 1]), rules, strategy, new Random(2));
+  expect(countVnodes(five.ring).sort()).toEqual([6, 6, 6, 7, 7]);
+  expect(countViolations(listOwners(five.ring), 3)).toBe(0);
   expect(five.moves).toHaveLength(6);
 });
 
 function expectBalanced(ring: Ring): void {
-  const counts = countsOf(ring);
+  const counts = countVnodes(ring);
   expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
 }

@@ -10,7 +10,7 @@ import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { randomTokens } from "../../../cluster/ring/random-tokens.ts";
 import type { RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { countsOf, racksOf, weighted } from "./clusters.ts";
+import { countVnodes, createRacks, createWeightedNodes } from "./clusters.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const TOKENS = isNightly ? [1, 4, 16, 64] : [1, 4, 16];
@@ -20,41 +20,41 @@ interface Cluster {
   readonly name: string;
   /** The product c * s in the bound. */
   readonly slack: number;
-  node(i: number, random: Random): RingNode;
+  createNode(i: number, random: Random): RingNode;
 }
 
 const CLUSTERS: Cluster[] = [
   {
     name: "equal nodes",
     slack: 4,
-    node: (i) => ({ id: `n${i}`, capacity: 1, rack: `r${i}`, dc: "a" }),
+    createNode: (i) => ({ id: `n${i}`, capacity: 1, rack: `r${i}`, dc: "a" }),
   },
   {
     name: "weights of 25 to 175 %",
     slack: 8,
-    node: (i, random) => {
+    createNode: (i, random) => {
       return { id: `n${i}`, capacity: 0.25 + 1.5 * random.nextDouble(), rack: `r${i}`, dc: "a" };
     },
   },
   {
     name: "five racks",
     slack: 6,
-    node: (i) => ({ id: `n${i}`, capacity: 1, rack: `r${i % 5}`, dc: "a" }),
+    createNode: (i) => ({ id: `n${i}`, capacity: 1, rack: `r${i % 5}`, dc: "a" }),
   },
 ];
 
-describe.each(CLUSTERS)("$name", ({ slack, node }) => {
+describe.each(CLUSTERS)("$name", ({ slack, createNode }) => {
   test.each(TOKENS)("%i tokens per node stay within the bound, also after resizing", (tokens) => {
     const random = new Random(tokens);
     const strategy = randomTokens(tokens);
     const rules = { replicas: { a: 3 } };
     const bound = 1 + slack / (tokens * 3);
-    let nodes = Array.from({ length: NODES }, (_, i) => node(i, random));
+    let nodes = Array.from({ length: NODES }, (_, i) => createNode(i, random));
     const first = plan(undefined, nodes, rules, strategy, random.split("first"));
     expect(first.imbalance.replicas.heaviest).toBeLessThanOrEqual(bound);
     nodes = nodes.filter((_, i) => i % 10 !== 7);
     const smaller = plan(first.ring, nodes, rules, strategy, random.split("loss"));
-    for (let i = 0; i < NODES / 10; i++) nodes.push(node(NODES + i * 10 + 7, random));
+    for (let i = 0; i < NODES / 10; i++) nodes.push(createNode(NODES + i * 10 + 7, random));
     const again = plan(smaller.ring, nodes, rules, strategy, random.split("growth"));
     expect(again.imbalance.replicas.heaviest).toBeLessThanOrEqual(bound);
     for (const { ring } of [first, smaller, again]) {
@@ -68,10 +68,16 @@ describe.each(CLUSTERS)("$name", ({ slack, node }) => {
 test("a ring that grows one node at a time stays near the bound", () => {
   const strategy = randomTokens(16);
   const rules = { replicas: { a: 3 } };
-  let last = plan(undefined, weighted([1]), rules, strategy, new Random(1));
+  let last = plan(undefined, createWeightedNodes([1]), rules, strategy, new Random(1));
   const heaviest: number[] = [];
   for (let count = 2; count <= 24; count++) {
-    last = plan(last.ring, weighted(Array(count).fill(1)), rules, strategy, new Random(count));
+    last = plan(
+      last.ring,
+      createWeightedNodes(Array(count).fill(1)),
+      rules,
+      strategy,
+      new Random(count),
+    );
     heaviest.push(last.imbalance.replicas.heaviest);
   }
   // Cassandra's bound is for adding all nodes at once. Incremental growth sometimes exceeds it
@@ -82,7 +88,7 @@ test("a ring that grows one node at a time stays near the bound", () => {
 describe("data movement", () => {
   const strategy = randomTokens(16);
   const rules = { replicas: { a: 3 } };
-  const nodes = racksOf([3, 3, 3]);
+  const nodes = createRacks([3, 3, 3]);
   const { ring } = plan(undefined, nodes, rules, strategy, new Random(1));
 
   test("when a node joins, data moves only to that node, from many others", () => {
@@ -116,9 +122,9 @@ describe("data movement", () => {
     ]) {
       const changed = [{ ...nodes[0]!, capacity: capacity! }, ...nodes.slice(1)];
       const next = plan(ring, changed, rules, strategy, new Random(2));
-      const counts = countsOf(ring);
+      const counts = countVnodes(ring);
       counts[index] = count!;
-      expect(countsOf(next.ring)).toEqual(counts);
+      expect(countVnodes(next.ring)).toEqual(counts);
       for (const { from, to } of next.moves) expect([from, to]).toContain(nodes[0]!.id);
     }
   });
@@ -127,19 +133,19 @@ describe("data movement", () => {
 test("nodes with unchanged capacity keep their tokens, regardless of rounding", () => {
   const strategy = randomTokens(4);
   const rules = { replicas: { a: 3 } };
-  const before = weighted([0.9, 1.1, 0.63, 1.37, 0.62, 1.38]);
+  const before = createWeightedNodes([0.9, 1.1, 0.63, 1.37, 0.62, 1.38]);
   const first = plan(undefined, before, rules, strategy, new Random(1));
   const next = plan(first.ring, before.slice(1), rules, strategy, new Random(2));
-  expect(countsOf(next.ring)).toEqual(countsOf(first.ring).slice(1));
+  expect(countVnodes(next.ring)).toEqual(countVnodes(first.ring).slice(1));
 });
 
 describe("many racks and data centres", () => {
   test("the only node of a new rack is in every preference list if racks equal replicas", () => {
     const strategy = randomTokens(16);
     const rules = { replicas: { a: 3, b: 1 } };
-    const two = [...racksOf([3, 3]), ...racksOf([2], "b")];
+    const two = [...createRacks([3, 3]), ...createRacks([2], "b")];
     const first = plan(undefined, two, rules, strategy, new Random(1));
-    const three = [...racksOf([3, 3, 1]), ...racksOf([2], "b")];
+    const three = [...createRacks([3, 3, 1]), ...createRacks([2], "b")];
     const next = plan(first.ring, three, rules, strategy, new Random(2));
     const lists = new PreferenceLists(next.ring, rules.replicas);
     expect(checkLists(next.ring, rules.replicas, (vnode) => lists.at(vnode))).toEqual([]);
@@ -149,7 +155,7 @@ describe("many racks and data centres", () => {
   });
 
   test("tokens are unique across data centres, and too few nodes are reported", () => {
-    const nodes = [...racksOf([2, 2]), ...racksOf([1], "b")];
+    const nodes = [...createRacks([2, 2]), ...createRacks([1], "b")];
     const rules = { replicas: { a: 2, b: 3 } };
     const { ring, violations } = plan(undefined, nodes, rules, randomTokens(256), new Random(1));
     expect(new Set(ring.tokens).size).toBe(5 * 256);
@@ -163,8 +169,8 @@ test.each([0, 1.5, 4097])("rejects %f tokens per node", (tokens) => {
 
 test("rejects a different strategy for an existing ring", () => {
   const rules = { replicas: { a: 3 } };
-  const { ring } = plan(undefined, racksOf([4]), rules, randomTokens(4), new Random(1));
-  expect(() => plan(ring, racksOf([4]), rules, fixedPartitions(16), new Random(1))).toThrow(
+  const { ring } = plan(undefined, createRacks([4]), rules, randomTokens(4), new Random(1));
+  expect(() => plan(ring, createRacks([4]), rules, fixedPartitions(16), new Random(1))).toThrow(
     expect.objectContaining({ code: "RING_OPTIONS" }),
   );
 });

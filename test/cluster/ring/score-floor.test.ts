@@ -14,7 +14,7 @@ import { Random } from "../../../workloads/random.ts";
 const NODES = 3;
 
 /** Draws count limits around an actual placement, so that at least one placement satisfies them. */
-function drawShape(random: Random): CircleConstraints {
+function drawConstraints(random: Random): CircleConstraints {
   const size = 3 + random.nextBelow(5);
   const counts = new Int32Array(NODES);
   for (let slot = 0; slot < size; slot++) counts[random.nextBelow(NODES)]!++;
@@ -32,16 +32,16 @@ function drawShape(random: Random): CircleConstraints {
 }
 
 /** Returns the fewest conflicts and the fewest moves of all placements within the limits. */
-function bestOf(shape: CircleConstraints) {
-  const size = shape.previousOwners.length;
+function findBestScore(constraints: CircleConstraints) {
+  const size = constraints.previousOwners.length;
   const best = { conflicts: Number.POSITIVE_INFINITY, moves: Number.POSITIVE_INFINITY };
   for (let number = 0; number < NODES ** size; number++) {
     const owners = Int32Array.from({ length: size }, (_, i) => {
       return Math.floor(number / NODES ** i) % NODES;
     });
-    const circle = new Circle(shape, owners);
+    const circle = new Circle(constraints, owners);
     const isWithin = (count: number, node: number) =>
-      count >= shape.minCounts[node]! && count <= shape.maxCounts[node]!;
+      count >= constraints.minCounts[node]! && count <= constraints.maxCounts[node]!;
     if (!circle.counts.every(isWithin)) continue;
     const { conflicts, moves } = circle.computeScore();
     best.conflicts = Math.min(best.conflicts, conflicts);
@@ -53,13 +53,13 @@ function bestOf(shape: CircleConstraints) {
 test("no placement beats the lower bound, and in most cases one reaches it", () => {
   let reached = 0;
   for (let seed = 1; seed <= 60; seed++) {
-    const shape = drawShape(new Random(seed));
-    const floor = computeScoreLowerBound(shape);
-    const best = bestOf(shape);
-    const label = `seed ${seed}: bound ${JSON.stringify(floor)}, best ${JSON.stringify(best)}`;
-    expect(floor.conflicts, label).toBeLessThanOrEqual(best.conflicts);
-    expect(floor.moves, label).toBeLessThanOrEqual(best.moves);
-    if (!isBetterScore(floor, best)) reached++;
+    const constraints = drawConstraints(new Random(seed));
+    const bound = computeScoreLowerBound(constraints);
+    const best = findBestScore(constraints);
+    const label = `seed ${seed}: bound ${JSON.stringify(bound)}, best ${JSON.stringify(best)}`;
+    expect(bound.conflicts, label).toBeLessThanOrEqual(best.conflicts);
+    expect(bound.moves, label).toBeLessThanOrEqual(best.moves);
+    if (!isBetterScore(bound, best)) reached++;
   }
   expect(reached).toBeGreaterThan(30);
 });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { activeList, fallbacksOf, PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { type ReplicationRule, Ring, type RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
-import { racksOf, ringOf } from "./clusters.ts";
+import { createEvenRing, createRacks } from "./clusters.ts";
 
 const QUERIES = process.env.RINGBENCH_NIGHTLY === "1" ? 1000 : 50;
 
@@ -15,16 +15,16 @@ interface Token {
   readonly node: RingNode;
 }
 
-function ringOfTokens(tokens: readonly Token[]): Ring {
-  const rising = [...tokens].sort((a, b) => a.token - b.token);
-  const nodes = [...new Set(rising.map(({ node }) => node))];
+function createRingFromTokens(tokens: readonly Token[]): Ring {
+  const sorted = [...tokens].sort((a, b) => a.token - b.token);
+  const nodes = [...new Set(sorted.map(({ node }) => node))];
   const ids = nodes.map(({ id }) => id).sort();
   return new Ring({
     epoch: 1,
     strategy: "random-tokens",
     nodes,
-    tokens: Uint32Array.from(rising, ({ token }) => token),
-    owners: Uint16Array.from(rising, ({ node }) => ids.indexOf(node.id)),
+    tokens: Uint32Array.from(sorted, ({ token }) => token),
+    owners: Uint16Array.from(sorted, ({ node }) => ids.indexOf(node.id)),
   });
 }
 
@@ -33,10 +33,15 @@ function ringOfTokens(tokens: readonly Token[]): Ring {
  * rack, and then the rest. With more replicas than racks, its result may differ from the walk in
  * order only.
  */
-function oracle(rising: readonly Token[], rule: ReplicationRule, position: number, dc: string) {
+function placeByReference(
+  sorted: readonly Token[],
+  rule: ReplicationRule,
+  position: number,
+  dc: string,
+) {
   const around = [
-    ...rising.filter(({ token }) => token >= position),
-    ...rising.filter(({ token }) => token < position),
+    ...sorted.filter(({ token }) => token >= position),
+    ...sorted.filter(({ token }) => token < position),
   ];
   const nodes = new Set(around.filter(({ node }) => node.dc === dc).map(({ node }) => node));
   const first = new Map<string, RingNode>();
@@ -45,21 +50,21 @@ function oracle(rising: readonly Token[], rule: ReplicationRule, position: numbe
   return [...first.values(), ...others].slice(0, rule[dc] ?? 0).map(({ id }) => id);
 }
 
-function expectLikeOracle(
+function expectMatchesReference(
   ring: Ring,
   lists: PreferenceLists,
   tokens: readonly Token[],
   position: number,
 ): void {
   const { nodes } = lists.of(position);
-  const dcOf = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
-  const rising = [...tokens].sort((a, b) => a.token - b.token);
+  const dcById = new Map(ring.nodes.map(({ id, dc }) => [id, dc]));
+  const sorted = [...tokens].sort((a, b) => a.token - b.token);
   expect(new Set(nodes).size).toBe(nodes.length);
-  for (const dc of new Set(dcOf.values())) {
-    const mine = nodes.filter((id) => dcOf.get(id) === dc);
-    const other = oracle(rising, lists.rule, position, dc);
-    expect([...mine].sort(), `${dc} at ${position}`).toEqual([...other].sort());
-    expect(mine[0]).toBe(other[0]);
+  for (const dc of new Set(dcById.values())) {
+    const actual = nodes.filter((id) => dcById.get(id) === dc);
+    const expected = placeByReference(sorted, lists.rule, position, dc);
+    expect([...actual].sort(), `${dc} at ${position}`).toEqual([...expected].sort());
+    expect(actual[0]).toBe(expected[0]);
   }
 }
 
@@ -72,11 +77,11 @@ describe("Voldemort: ConsistentRoutingStrategyTest", () => {
     [6, 9, 15],
     [4, 8, 12],
   ];
-  const nodes = racksOf([6]);
+  const nodes = createRacks([6]);
   const owners = Array.from({ length: 18 }, (_, partition) => {
-    return nodes[partitions.findIndex((of) => of.includes(partition))]!.id;
+    return nodes[partitions.findIndex((owned) => owned.includes(partition))]!.id;
   });
-  const ring = ringOf(nodes, owners);
+  const ring = createEvenRing(nodes, owners);
 
   test.each([
     [0, 1, [3]],
@@ -93,8 +98,8 @@ describe("Voldemort: ConsistentRoutingStrategyTest", () => {
 });
 
 describe("Riak: four_node_test, except that no node is used twice", () => {
-  const nodes = racksOf([4]).map((node, i) => ({ ...node, id: "abcd"[i]! }));
-  const ring = ringOf(nodes, [..."abcdabcd"]);
+  const nodes = createRacks([4]).map((node, i) => ({ ...node, id: "abcd"[i]! }));
+  const ring = createEvenRing(nodes, [..."abcdabcd"]);
   const list = new PreferenceLists(ring, { a: 3 }).at(0);
 
   test.each([
@@ -105,19 +110,19 @@ describe("Riak: four_node_test, except that no node is used twice", () => {
     ["abcd", [], [], ["a", "b", "c"]],
   ])(
     'chooses replicas and fallbacks when the nodes "%s" are down',
-    (down, up, standIns, unfilled) => {
+    (down, up, fallbacks, unfilled) => {
       const active = activeList(ring, 0, list, (node) => !down.includes(node));
-      const told = active.replicas.map(({ node, standsInFor }) => {
+      const described = active.replicas.map(({ node, standsInFor }) => {
         return standsInFor === undefined ? node : `${node} for ${standsInFor}`;
       });
-      expect(told).toEqual([...up, ...standIns]);
+      expect(described).toEqual([...up, ...fallbacks]);
       expect(active.unfilled).toEqual(unfilled);
     },
   );
 
   test("a node in another data centre is never used as a fallback", () => {
-    const both = [...racksOf([2]), ...racksOf([2], "b")];
-    const ring = ringOf(both, ["a0-0", "b0-0", "a0-1", "b0-1"]);
+    const both = [...createRacks([2]), ...createRacks([2], "b")];
+    const ring = createEvenRing(both, ["a0-0", "b0-0", "a0-1", "b0-1"]);
     const list = new PreferenceLists(ring, { a: 1, b: 2 }).at(0);
     expect(fallbacksOf(ring, 0, list)).toEqual(["a0-1"]);
     const active = activeList(ring, 0, list, (node) => node !== "b0-0");
@@ -139,7 +144,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
     }).flatMap(([dc, texts]) =>
       texts.map((text) => ({ token: Number.parseInt(text, 16), node: node(text, dc, "r") })),
     );
-    const ring = ringOfTokens(tokens);
+    const ring = createRingFromTokens(tokens);
     for (const rule of [
       { dc1: 3, dc2: 2, dc3: 1 },
       { dc1: 3, dc2: 3, dc3: 0 },
@@ -147,7 +152,7 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
       const lists = new PreferenceLists(ring, rule);
       expect(lists.of(0x123).nodes[0]).toBe("123");
       expect(new Set(lists.of(0x123).nodes).size).toBe(6);
-      for (const { token } of tokens) expectLikeOracle(ring, lists, tokens, token);
+      for (const { token } of tokens) expectMatchesReference(ring, lists, tokens, token);
     }
   });
 
@@ -162,11 +167,11 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
         }
       }
     }
-    const ring = ringOfTokens(tokens);
+    const ring = createRingFromTokens(tokens);
     const lists = new PreferenceLists(ring, { dc0: 2, dc1: 6, dc2: 6 });
     for (const position of [0x123456, 0x200000, 0x000402, 0xffffff, 0x400200]) {
       expect(new Set(lists.of(position).nodes).size).toBe(14);
-      expectLikeOracle(ring, lists, tokens, position);
+      expectMatchesReference(ring, lists, tokens, position);
     }
   });
 
@@ -183,17 +188,20 @@ describe("Cassandra: NetworkTopologyStrategyTest", () => {
       const drawn = new Set<number>();
       while (drawn.size < 6400) drawn.add(random.nextBelow(2 ** 32));
       const tokens = [...drawn].map((token, i) => ({ token, node: nodes[i % 100]! }));
-      const ring = ringOfTokens(tokens);
+      const ring = createRingFromTokens(tokens);
       const lists = new PreferenceLists(ring, rule);
       for (let query = 0; query < QUERIES; query++) {
-        expectLikeOracle(ring, lists, tokens, random.nextBelow(2 ** 32));
+        expectMatchesReference(ring, lists, tokens, random.nextBelow(2 ** 32));
       }
     }
   });
 });
 
 test("missing replicas are reported per data centre, and no node is listed twice", () => {
-  const ring = ringOf([...racksOf([2]), ...racksOf([1], "b")], ["a0-0", "b0-0", "a0-1", "a0-0"]);
+  const ring = createEvenRing(
+    [...createRacks([2]), ...createRacks([1], "b")],
+    ["a0-0", "b0-0", "a0-1", "a0-0"],
+  );
   const lists = new PreferenceLists(ring, { a: 3, b: 1, c: 2 });
   for (let vnode = 0; vnode < 4; vnode++) {
     const { nodes, missing } = lists.at(vnode);

@@ -26,38 +26,41 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function certs(...words: string[]) {
-  return cli("certs", ...words, "--dir", dir);
+function runCerts(...args: string[]) {
+  return cli("certs", ...args, "--dir", dir);
 }
 
-function read(name: string): X509Certificate {
+function readCertificate(name: string): X509Certificate {
   return new X509Certificate(fs.readFileSync(path.join(dir, name), "utf8"));
 }
 
-function daysOf({ notBefore, notAfter }: X509Certificate): number {
+function getValidityDays({ notBefore, notAfter }: X509Certificate): number {
   // A certificate is backdated by one day.
   return Math.round((notAfter.getTime() - notBefore.getTime()) / DAY_MS) - 1;
 }
 
 describe("a certificate", () => {
   test("is valid for one year by default, and its CA for ten", async () => {
-    expect(await certs("node", "n1", "--hosts", "10.0.0.1")).toMatchObject({ exit: 0, err: "" });
-    expect([daysOf(read("ca.pem")), daysOf(read("n1.pem"))]).toEqual([3650, 365]);
+    expect(await runCerts("node", "n1", "--hosts", "10.0.0.1")).toMatchObject({ exit: 0, err: "" });
+    expect([
+      getValidityDays(readCertificate("ca.pem")),
+      getValidityDays(readCertificate("n1.pem")),
+    ]).toEqual([3650, 365]);
   });
 
   test("does not outlive its CA, and the command warns about that", async () => {
-    const { exit, err } = await certs("client", "alice", "--authority-days", "30");
-    const { notAfter } = read("ca.pem");
+    const { exit, err } = await runCerts("client", "alice", "--authority-days", "30");
+    const { notAfter } = readCertificate("ca.pem");
     expect(exit).toBe(0);
     expect(err).toContain(`alice.pem expires on ${notAfter.toISOString().slice(0, 10)}, sooner`);
-    expect(read("alice.pem").notAfter).toEqual(notAfter);
+    expect(readCertificate("alice.pem").notAfter).toEqual(notAfter);
   });
 
   test("is not issued by an expired CA", async () => {
     const authority = await createAuthority("c", Date.UTC(2020, 0, 1), 1);
     fs.writeFileSync(path.join(dir, "ca.pem"), authority.cert);
     fs.writeFileSync(path.join(dir, "ca-key.pem"), authority.key);
-    const { exit, err } = await certs("client", "alice");
+    const { exit, err } = await runCerts("client", "alice");
     expect(exit).toBe(64);
     expect(err).toContain("ca.pem expired on 2020-01-02: create a new CA");
     expect(fs.existsSync(path.join(dir, "alice.pem"))).toBe(false);
@@ -65,11 +68,12 @@ describe("a certificate", () => {
 
   test("has its own key identifier, and that of its CA", async () => {
     const authority = await createAuthority("c", 0, 1);
-    const made = new X509Certificate((await signCredential(authority, ALICE, 0, 1)).cert);
-    const idOf = (it: X509Certificate) => it.getExtension(SubjectKeyIdentifierExtension)?.keyId;
-    const ofAuthority = idOf(new X509Certificate(authority.cert));
-    expect(ofAuthority).toMatch(/^[0-9a-f]{40}$/);
-    expect(made.getExtension(AuthorityKeyIdentifierExtension)?.keyId).toBe(ofAuthority);
-    expect(idOf(made)).not.toBe(ofAuthority);
+    const issued = new X509Certificate((await signCredential(authority, ALICE, 0, 1)).cert);
+    const getKeyId = (certificate: X509Certificate) =>
+      certificate.getExtension(SubjectKeyIdentifierExtension)?.keyId;
+    const authorityKeyId = getKeyId(new X509Certificate(authority.cert));
+    expect(authorityKeyId).toMatch(/^[0-9a-f]{40}$/);
+    expect(issued.getExtension(AuthorityKeyIdentifierExtension)?.keyId).toBe(authorityKeyId);
+    expect(getKeyId(issued)).not.toBe(authorityKeyId);
   });
 });

@@ -17,7 +17,7 @@ import { AdminClient } from "../../../cluster/transport/grpc/admin-client.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
 import { wallClockMs } from "../../../engines/storage/machine.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const KEY = new TextEncoder().encode("k");
 const REFUSED = {
@@ -31,7 +31,7 @@ let dir = "";
 let node: NodeProcess;
 
 function start(cluster: string, listen: string): Promise<NodeProcess> {
-  return startAlone(path.join(dir, cluster), { cluster, listen });
+  return startSingleNode(path.join(dir, cluster), { cluster, listen });
 }
 
 beforeAll(async () => {
@@ -67,9 +67,11 @@ function get(metadata: Metadata): Promise<ServiceError | null> {
 
 describe("a client that names its cluster", () => {
   test("is rejected by another cluster, for every kind of request", async () => {
-    const place = `basalt@${node.address}`;
-    await expect(connect(clientWorld("c"), { addresses: [place] })).rejects.toMatchObject(REFUSED);
-    const admin = new AdminClient(place, wallClockMs);
+    const address = `basalt@${node.address}`;
+    await expect(connect(createClientRuntime("c"), { addresses: [address] })).rejects.toMatchObject(
+      REFUSED,
+    );
+    const admin = new AdminClient(address, wallClockMs);
     await expect(admin.change({ leave: ["n1"] })).rejects.toMatchObject(REFUSED);
     admin.close();
     const metadata = new Metadata();
@@ -80,11 +82,11 @@ describe("a client that names its cluster", () => {
   });
 
   test("is served by that cluster, as is a client that names no cluster", async () => {
-    for (const place of [`amber@${node.address}`, node.address]) {
-      const { client, close } = await connect(clientWorld("c"), { addresses: [place] });
+    for (const address of [`amber@${node.address}`, node.address]) {
+      const { client, close } = await connect(createClientRuntime("c"), { addresses: [address] });
       await client.put("data", KEY, KEY);
       close();
-      const admin = new AdminClient(place, wallClockMs);
+      const admin = new AdminClient(address, wallClockMs);
       expect(await admin.status()).toMatchObject({ cluster: "amber" });
       admin.close();
     }
@@ -93,7 +95,7 @@ describe("a client that names its cluster", () => {
 
   test("may list several addresses, and uses the first that matches", async () => {
     const addresses = [`basalt@${node.address}`, `amber@${node.address}`];
-    const { client, close } = await connect(clientWorld("c"), { addresses });
+    const { client, close } = await connect(createClientRuntime("c"), { addresses });
     expect((await client.get("data", KEY)).values).toContainEqual(KEY);
     close();
   });
@@ -101,7 +103,7 @@ describe("a client that names its cluster", () => {
 
 test("a connected client does not switch to another cluster at the same address", async () => {
   const options = { addresses: [node.address], attemptTimeoutMs: 50, timeoutMs: 2000 };
-  const { client, close } = await connect(clientWorld("c"), options);
+  const { client, close } = await connect(createClientRuntime("c"), options);
   await client.put("data", KEY, KEY);
   const { address } = node;
   await node.stop();

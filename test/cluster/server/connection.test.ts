@@ -11,14 +11,14 @@ import { CHANNEL_OPTIONS } from "../../../cluster/transport/grpc/dial.ts";
 import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcServer } from "../../../cluster/transport/grpc/server.ts";
 
-const REST = { te: "trailers", "content-type": "application/grpc" };
-const POST = { ":method": "POST", ...REST };
+const GRPC_HEADERS = { te: "trailers", "content-type": "application/grpc" };
+const POST = { ":method": "POST", ...GRPC_HEADERS };
 const GET = "/ringbench.v1.KeyValue/Get";
 const CANCEL = http2.constants.NGHTTP2_CANCEL;
 /** An empty gRPC message: uncompressed, with length 0. */
 const EMPTY = Buffer.alloc(5);
 /** The maximum number of concurrent calls on one connection. */
-const CALLS = 4096;
+const CALLS_MAX = 4096;
 
 let server: GrpcServer;
 let port = 0;
@@ -47,12 +47,12 @@ beforeEach(async () => {
 
 afterEach(() => server.close());
 
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
+async function waitUntil(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise<void>((resolve) => systemTimer.nextTurn(resolve));
 }
 
 /** Opens a Link stream, and resolves once the node has responded to its greeting. */
-async function link(on: http2.ClientHttp2Session, address: string) {
+async function openLink(session: http2.ClientHttp2Session, address: string) {
   const greeting = encodeGreeting({
     cluster: "c",
     node: "b",
@@ -60,7 +60,7 @@ async function link(on: http2.ClientHttp2Session, address: string) {
     sinceMs: 1,
   }).toHttp2Headers();
   const path = "/ringbench.v1.Peer/Link";
-  const stream = on.request({ ...greeting, ...POST, ":path": path });
+  const stream = session.request({ ...greeting, ...POST, ":path": path });
   stream.on("error", () => {});
   await once(stream, "response");
   return stream;
@@ -71,7 +71,7 @@ test.each([
   ["client", ""],
 ])("a %s's stream has the same flow-control window in both directions", async (_, address) => {
   const session = http2.connect(`http://127.0.0.1:${port}`);
-  await link(session, address);
+  await openLink(session, address);
   const { "grpc-node.flow_control_window": bytes } = CHANNEL_OPTIONS;
   expect(session.remoteSettings.initialWindowSize).toBe(bytes);
   expect(session.state.remoteWindowSize).toBeGreaterThan(bytes - 65_536);
@@ -81,18 +81,18 @@ test.each([
 test("cancelling many calls at once does not close other streams", async () => {
   const session = http2.connect(`http://127.0.0.1:${port}`);
   session.on("error", () => {});
-  const beside = await link(session, "");
-  const open = Array.from({ length: CALLS - 1 }, () => {
+  const linkStream = await openLink(session, "");
+  const open = Array.from({ length: CALLS_MAX - 1 }, () => {
     const stream = session.request({ ...POST, ":path": GET });
     stream.on("error", () => {});
     stream.end(EMPTY);
     return stream;
   });
-  await until(() => calls === open.length);
+  await waitUntil(() => calls === open.length);
   for (const stream of open) stream.close(CANCEL);
-  await until(() => open.every(({ closed }) => closed));
+  await waitUntil(() => open.every(({ closed }) => closed));
   await new Promise((resolve) => session.ping(resolve));
-  expect({ isOpen: !session.destroyed, isLinkOpen: !beside.closed }).toEqual({
+  expect({ isOpen: !session.destroyed, isLinkOpen: !linkStream.closed }).toEqual({
     isOpen: true,
     isLinkOpen: true,
   });
@@ -102,22 +102,24 @@ test("cancelling many calls at once does not close other streams", async () => {
 test("a peer that floods the connection with resets is disconnected", async () => {
   const socket = net.connect(port, "127.0.0.1");
   socket.on("error", () => {});
-  const said: Buffer[] = [];
-  socket.on("data", (chunk: Buffer) => said.push(chunk));
+  const received: Buffer[] = [];
+  socket.on("data", (chunk: Buffer) => received.push(chunk));
   const closed = new Promise((resolve) => socket.once("close", resolve));
   socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-  socket.write(Buffer.concat([frame(4, 0, 0, Buffer.alloc(0)), frame(1, 4, 1, HEADERS)]));
+  socket.write(
+    Buffer.concat([encodeFrame(4, 0, 0, Buffer.alloc(0)), encodeFrame(1, 4, 1, HEADERS)]),
+  );
   // Send ten times as many resets as calls may be open, in one write, so that they arrive at once
   // even on a busy machine.
-  const reset = frame(3, 0, 1, Buffer.from([0, 0, 0, CANCEL]));
-  socket.write(Buffer.alloc(10 * CALLS * reset.length, reset));
+  const reset = encodeFrame(3, 0, 1, Buffer.from([0, 0, 0, CANCEL]));
+  socket.write(Buffer.alloc(10 * CALLS_MAX * reset.length, reset));
   await closed;
   // The last byte that the node sends is the error code with which it closes the connection.
-  expect(said.at(-1)!.at(-1)).toBe(http2.constants.NGHTTP2_INTERNAL_ERROR);
+  expect(received.at(-1)!.at(-1)).toBe(http2.constants.NGHTTP2_INTERNAL_ERROR);
 });
 
 /** Encodes an HTTP/2 frame (RFC 9113, section 4.1). */
-function frame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
+function encodeFrame(type: number, flags: number, stream: number, payload: Buffer): Buffer {
   const head = Buffer.alloc(9);
   head.writeUIntBE(payload.length, 0, 3);
   head[3] = type;
@@ -129,10 +131,12 @@ function frame(type: number, flags: number, stream: number, payload: Buffer): Bu
 /** The HPACK-encoded headers of a call (RFC 7541): indexed POST and http, then literal fields. */
 const HEADERS = Buffer.concat([
   Buffer.from([0x83, 0x86]),
-  ...Object.entries({ ":authority": "h", ":path": GET, ...REST }).flatMap(([name, value]) => [
-    Buffer.from([0, name.length]),
-    Buffer.from(name),
-    Buffer.from([value.length]),
-    Buffer.from(value),
-  ]),
+  ...Object.entries({ ":authority": "h", ":path": GET, ...GRPC_HEADERS }).flatMap(
+    ([name, value]) => [
+      Buffer.from([0, name.length]),
+      Buffer.from(name),
+      Buffer.from([value.length]),
+      Buffer.from(value),
+    ],
+  ),
 ]);

@@ -16,12 +16,12 @@ import { encodeGreeting } from "../../../cluster/transport/grpc/handshake.ts";
 import { GrpcNetwork } from "../../../cluster/transport/grpc/network.ts";
 import { encodeMessage } from "../../../cluster/wire/codec.ts";
 import { Kind } from "../../../cluster/wire/message.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
-const READ = "token-of-one-who-reads";
-const WRITE = "token-of-one-who-writes";
+const READ_TOKEN = "token-of-one-who-reads";
+const WRITE_TOKEN = "token-of-one-who-writes";
 const KEY = new TextEncoder().encode("k");
-const PRECIOUS = new TextEncoder().encode("precious");
+const VALUE = new TextEncoder().encode("precious");
 
 let dir = "";
 let node: NodeProcess;
@@ -29,11 +29,11 @@ let node: NodeProcess;
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-imposters-"));
   const tokens = path.join(dir, "tokens");
-  fs.writeFileSync(tokens, `${READ} read\n${WRITE} write\n`);
-  node = await startAlone(path.join(dir, "data"), { tokens });
-  const options = { addresses: [node.address], token: WRITE };
-  const { client, close } = await connect(clientWorld("writer"), options);
-  await client.put("data", KEY, PRECIOUS);
+  fs.writeFileSync(tokens, `${READ_TOKEN} read\n${WRITE_TOKEN} write\n`);
+  node = await startSingleNode(path.join(dir, "data"), { tokens });
+  const options = { addresses: [node.address], token: WRITE_TOKEN };
+  const { client, close } = await connect(createClientRuntime("writer"), options);
+  await client.put("data", KEY, VALUE);
   close();
 });
 
@@ -43,34 +43,34 @@ afterAll(async () => {
 });
 
 async function read(): Promise<string> {
-  const options = { addresses: [node.address], token: READ };
-  const { client, close } = await connect(clientWorld("reader"), options);
+  const options = { addresses: [node.address], token: READ_TOKEN };
+  const { client, close } = await connect(createClientRuntime("reader"), options);
   const { values } = await client.get("data", KEY);
   close();
   return values.map((value) => new TextDecoder().decode(value)).join();
 }
 
 /** Creates a network with the given identity. `lost` resolves when the node ends the stream. */
-function speakAs(name: string, address: string, token: string | undefined) {
+function createPeerAs(name: string, address: string, token: string | undefined) {
   const lost = Promise.withResolvers<void>();
   const network = new GrpcNetwork({
-    ...clientWorld(name),
+    ...createClientRuntime(name),
     self: { cluster: "ringbench", node: name, address, sinceMs: 1 },
     dial: createDialler(
       credentials.createInsecure(),
       token === undefined ? {} : { authorization: `Bearer ${token}` },
     ),
     onRefused: () => {},
-    onPeer: (_, isThere) => {
-      if (!isThere) lost.resolve();
+    onPeer: (_, isConnected) => {
+      if (!isConnected) lost.resolve();
     },
   });
   return { network, lost: lost.promise };
 }
 
 test("a peer without the node secret is rejected, even with a client token", async () => {
-  for (const token of [undefined, WRITE]) {
-    const { network } = speakAs("n2", "127.0.0.1:9", token);
+  for (const token of [undefined, WRITE_TOKEN]) {
+    const { network } = createPeerAs("n2", "127.0.0.1:9", token);
     await expect(network.connect(node.address)).rejects.toMatchObject({
       code: "CLUSTER_REFUSED",
       message: expect.stringContaining("not a node of this cluster"),
@@ -79,22 +79,25 @@ test("a peer without the node secret is rejected, even with a client token", asy
   }
 });
 
-test.each([READ, WRITE])("a client with %s cannot change the node's ring", async (token) => {
-  const { network, lost } = speakAs("n2", "", token);
-  await network.connect(node.address);
-  const { ownership } = node.node;
-  const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
-  const { cluster, founding } = ownership;
-  const payload = encodeOwnershipMessage({ kind: "tell", text, cluster, founding });
-  network.send("n1", encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
-  await lost;
-  network.close();
-  expect(node.node.ownership.epoch).toBe(ownership.epoch);
-  expect(await read()).toBe("precious");
-});
+test.each([READ_TOKEN, WRITE_TOKEN])(
+  "a client with %s cannot change the node's ring",
+  async (token) => {
+    const { network, lost } = createPeerAs("n2", "", token);
+    await network.connect(node.address);
+    const { ownership } = node.node;
+    const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
+    const { cluster, founding } = ownership;
+    const payload = encodeOwnershipMessage({ kind: "tell", text, cluster, founding });
+    network.send("n1", encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
+    await lost;
+    network.close();
+    expect(node.node.ownership.epoch).toBe(ownership.epoch);
+    expect(await read()).toBe("precious");
+  },
+);
 
 test("a client cannot send replica messages", async () => {
-  const { network, lost } = speakAs("n2", "", WRITE);
+  const { network, lost } = createPeerAs("n2", "", WRITE_TOKEN);
   await network.connect(node.address);
   network.send("n1", Uint8Array.of(Kind.merge, 1, 2, 3));
   await lost;
@@ -103,7 +106,9 @@ test("a client cannot send replica messages", async () => {
 });
 
 test("a frame that protobuf cannot decode ends only its own stream", async () => {
-  const dial = createDialler(credentials.createInsecure(), { authorization: `Bearer ${READ}` });
+  const dial = createDialler(credentials.createInsecure(), {
+    authorization: `Bearer ${READ_TOKEN}`,
+  });
   const greeting = encodeGreeting({ cluster: "", node: "bob", address: "", sinceMs: 1 });
   const { stream, close } = dial(node.address, greeting);
   const ended = new Promise((resolve) => stream.once("status", resolve));
@@ -116,10 +121,10 @@ test("a frame that protobuf cannot decode ends only its own stream", async () =>
 });
 
 test("two clients with the same name are served independently", async () => {
-  const options = { addresses: [node.address], token: READ };
+  const options = { addresses: [node.address], token: READ_TOKEN };
   const both = [
-    await connect(clientWorld("same"), options),
-    await connect(clientWorld("same"), options),
+    await connect(createClientRuntime("same"), options),
+    await connect(createClientRuntime("same"), options),
   ];
   for (const { client } of both) expect((await client.get("data", KEY)).values).toHaveLength(1);
   for (const { close } of both) close();

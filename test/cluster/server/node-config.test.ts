@@ -4,9 +4,9 @@ import path from "node:path";
 import { describe, expect, test, vi } from "vitest";
 import { getAdvertisedAddress, parseNodeConfig } from "../../../cluster/server/node-config.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { startAlone } from "./alone.ts";
+import { startSingleNode } from "./single-node.ts";
 
-const WHOLE = `
+const VALID_CONFIG = `
 id: n1
 listen: 127.0.0.1:7101
 dir: data/n1
@@ -14,7 +14,7 @@ nodes: [{ id: n1, address: "127.0.0.1:7101" }]
 keyspaces: [{ name: data, replicas: { dc1: 1 } }]
 `;
 
-function why(text: string, environment = {}): string {
+function getParseError(text: string, environment = {}): string {
   try {
     parseNodeConfig(text, environment);
   } catch (error) {
@@ -26,7 +26,7 @@ function why(text: string, environment = {}): string {
 
 describe("the settings of a node", () => {
   test("have documented defaults for everything optional", () => {
-    expect(parseNodeConfig(WHOLE)).toMatchObject({
+    expect(parseNodeConfig(VALID_CONFIG)).toMatchObject({
       cluster: "ringbench",
       engine: "lsm",
       dc: "dc1",
@@ -38,15 +38,15 @@ describe("the settings of a node", () => {
 
   test("can be overridden by environment variables", () => {
     const environment = { RINGBENCH_NODE_LISTEN: "127.0.0.1:9", RINGBENCH_NODE_CACHE_BYTES: "7" };
-    const words = { RINGBENCH_NODE_SCRATCH: "true", OTHER: "x" };
-    const config = parseNodeConfig(WHOLE, { ...environment, ...words });
+    const moreVariables = { RINGBENCH_NODE_SCRATCH: "true", OTHER: "x" };
+    const config = parseNodeConfig(VALID_CONFIG, { ...environment, ...moreVariables });
     expect(config).toMatchObject({ listen: "127.0.0.1:9", cacheBytes: 7, scratch: true });
   });
 
   test.each([undefined, true])("are passed to the engines: scratch %s", async (scratch) => {
     const open = vi.spyOn(await loadEngine("memory"), "open");
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-config-"));
-    const node = await startAlone(dir, { scratch });
+    const node = await startSingleNode(dir, { scratch });
     await node.stop();
     fs.rmSync(dir, { recursive: true });
     const given = open.mock.calls.map(([options]) => options.scratch);
@@ -55,37 +55,43 @@ describe("the settings of a node", () => {
   });
 
   test("report every invalid setting by name", () => {
-    const said = why(WHOLE.replace("id: n1\n", "id: n 1\n").replace("dir: data/n1", "folder: x"));
-    expect(said).toContain("id: must be 1 to 64 letters, digits");
-    expect(said).toContain("dir: ");
-    expect(said).toContain("folder");
+    const message = getParseError(
+      VALID_CONFIG.replace("id: n1\n", "id: n 1\n").replace("dir: data/n1", "folder: x"),
+    );
+    expect(message).toContain("id: must be 1 to 64 letters, digits");
+    expect(message).toContain("dir: ");
+    expect(message).toContain("folder");
   });
 
   test("report a * that YAML reads as an alias, with file, line and advice", () => {
-    const text = WHOLE.replace("listen: 127.0.0.1", "listen: *");
+    const text = VALID_CONFIG.replace("listen: 127.0.0.1", "listen: *");
     const parse = () => parseNodeConfig(text, {}, "n1.yaml");
     expect(parse).toThrow(
       /^n1\.yaml: listen, line 3: .* 0\.0\.0\.0 for all addresses of this machine$/,
     );
-    const nested = WHOLE.replace('address: "127.0.0.1:7101"', "address: *x");
-    expect(why(nested)).toContain("nodes.address, line 5: ");
+    const nested = VALID_CONFIG.replace('address: "127.0.0.1:7101"', "address: *x");
+    expect(getParseError(nested)).toContain("nodes.address, line 5: ");
   });
 
   test("keep an all-digit name from the environment as a string", () => {
     const rack = "12345678901234567890";
-    expect(parseNodeConfig(WHOLE, { RINGBENCH_NODE_RACK: rack }).rack).toBe(rack);
+    expect(parseNodeConfig(VALID_CONFIG, { RINGBENCH_NODE_RACK: rack }).rack).toBe(rack);
   });
 
   test("attribute an invalid value to the environment if it came from there", () => {
-    expect(why(WHOLE, { RINGBENCH_NODE_ID: "n 1" })).toContain("id, from the environment: ");
+    expect(getParseError(VALID_CONFIG, { RINGBENCH_NODE_ID: "n 1" })).toContain(
+      "id, from the environment: ",
+    );
   });
 
   test("determine an advertised address that other nodes can reach", () => {
-    const everywhere = WHOLE.replace("listen: 127.0.0.1:7101", "listen: 0.0.0.0:7101");
+    const everywhere = VALID_CONFIG.replace("listen: 127.0.0.1:7101", "listen: 0.0.0.0:7101");
     expect(getAdvertisedAddress(parseNodeConfig(everywhere), 7101)).toBe("127.0.0.1:7101");
     const advertised = parseNodeConfig(`${everywhere}advertise: n1.example:7000`);
     expect(getAdvertisedAddress(advertised, 7101)).toBe("n1.example:7000");
-    const anyPort = parseNodeConfig(WHOLE.replace("listen: 127.0.0.1:7101", "listen: 127.0.0.1:0"));
+    const anyPort = parseNodeConfig(
+      VALID_CONFIG.replace("listen: 127.0.0.1:7101", "listen: 127.0.0.1:0"),
+    );
     expect(getAdvertisedAddress(anyPort, 40_000)).toBe("127.0.0.1:40000");
   });
 
@@ -96,14 +102,17 @@ describe("the settings of a node", () => {
       "id: n1\ncacheBytes: 64.000",
       "cacheBytes, line 2: 64.000 is ambiguous; write either 64 or 64000",
     ],
-    [WHOLE.replace(/nodes:.*/, ""), "or an existing node's address in `seeds`"],
-    [WHOLE.replace("replicas: { dc1: 1 }", "replicas: { dc1: -1 }"), "keyspaces.0.replicas.dc1"],
-    [WHOLE.replace("listen: 127.0.0.1:7101", "listen: 7101"), "listen: "],
+    [VALID_CONFIG.replace(/nodes:.*/, ""), "or an existing node's address in `seeds`"],
     [
-      WHOLE.replace("listen: 127.0.0.1:7101", 'listen: "*:7101"'),
+      VALID_CONFIG.replace("replicas: { dc1: 1 }", "replicas: { dc1: -1 }"),
+      "keyspaces.0.replicas.dc1",
+    ],
+    [VALID_CONFIG.replace("listen: 127.0.0.1:7101", "listen: 7101"), "listen: "],
+    [
+      VALID_CONFIG.replace("listen: 127.0.0.1:7101", 'listen: "*:7101"'),
       "listen: must be HOST:PORT; use 0.0.0.0",
     ],
   ])("are rejected if invalid: %j", (text, expected) => {
-    expect(why(text)).toContain(expected);
+    expect(getParseError(text)).toContain(expected);
   });
 });

@@ -9,13 +9,13 @@ import { expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";
 import { type BatchResponse, PROTO } from "../../../cluster/transport/grpc/definition.ts";
 import { toGrpcStatus } from "../../../cluster/transport/grpc/status.ts";
-import { startAlone } from "./alone.ts";
+import { startSingleNode } from "./single-node.ts";
 
 const REQUESTS_MAX = 50;
 
 test("requests beyond requestsMax are rejected, and none stays open", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-overload-"));
-  const node = await startAlone(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
+  const node = await startSingleNode(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
   const client = new Client(node.address, credentials.createInsecure());
   const { Batch } = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
   const { path: at, requestSerialize, responseDeserialize } = Batch!;

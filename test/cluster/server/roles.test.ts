@@ -16,12 +16,12 @@ import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { ROLES } from "../../../cluster/transport/grpc/access.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { PROTO } from "../../../cluster/transport/grpc/definition.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
-const tokenOf = (role: string): string => `token-of-the-role-${role}`;
+const getToken = (role: string): string => `token-of-the-role-${role}`;
 
 /** The minimum role for each method, listed independently of the production code. */
-const NEEDED: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const REQUIRED_ROLES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   KeyValue: {
     Get: "read",
     Scan: "read",
@@ -53,8 +53,8 @@ let client: Client;
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-roles-"));
   const tokens = path.join(dir, "tokens");
-  fs.writeFileSync(tokens, ROLES.map((role) => `${tokenOf(role)} ${role}\n`).join(""));
-  node = await startAlone(path.join(dir, "data"), { tokens });
+  fs.writeFileSync(tokens, ROLES.map((role) => `${getToken(role)} ${role}\n`).join(""));
+  node = await startSingleNode(path.join(dir, "data"), { tokens });
   client = new Client(node.address, credentials.createInsecure());
 });
 
@@ -65,7 +65,7 @@ afterAll(async () => {
 });
 
 /** Makes one call, and returns its gRPC status. */
-function ask(service: string, name: string, token: string | undefined): Promise<status> {
+function callMethod(service: string, name: string, token: string | undefined): Promise<status> {
   const definition = PROTO[`ringbench.v1.${service}`] as ServiceDefinition;
   const method = definition[name] as MethodDefinition<object, object>;
   const { path: at, requestSerialize, responseDeserialize } = method;
@@ -90,7 +90,7 @@ function ask(service: string, name: string, token: string | undefined): Promise<
   });
 }
 
-const METHODS = Object.entries(NEEDED).flatMap(([service, methods]) => {
+const METHODS = Object.entries(REQUIRED_ROLES).flatMap(([service, methods]) => {
   return Object.entries(methods).map(([name, needed]) => [service, name, needed] as const);
 });
 const REFUSALS: ReadonlySet<status> = new Set([status.UNAUTHENTICATED, status.PERMISSION_DENIED]);
@@ -105,22 +105,22 @@ test("the table of required roles covers every method", () => {
 
 describe.each(METHODS)("%s/%s, which requires role %s,", (service, name, needed) => {
   test.each(ROLES)("allows or denies role %s accordingly", async (role) => {
-    const code = await ask(service, name, tokenOf(role));
-    const may = ROLES.indexOf(role) >= ROLES.indexOf(needed as (typeof ROLES)[number]);
-    if (may) expect(REFUSALS.has(code)).toBe(false);
+    const code = await callMethod(service, name, getToken(role));
+    const isAllowed = ROLES.indexOf(role) >= ROLES.indexOf(needed as (typeof ROLES)[number]);
+    if (isAllowed) expect(REFUSALS.has(code)).toBe(false);
     else expect(code).toBe(status.PERMISSION_DENIED);
   });
 
   test("rejects a missing or unknown token", async () => {
-    expect(await ask(service, name, undefined)).toBe(status.UNAUTHENTICATED);
-    expect(await ask(service, name, `${tokenOf("admin")}x`)).toBe(status.UNAUTHENTICATED);
+    expect(await callMethod(service, name, undefined)).toBe(status.UNAUTHENTICATED);
+    expect(await callMethod(service, name, `${getToken("admin")}x`)).toBe(status.UNAUTHENTICATED);
   });
 });
 
 test("ringbench's own client with role read has its writes rejected at once", async () => {
   const key = new TextEncoder().encode("k");
-  const options = { addresses: [node.address], token: tokenOf("read") };
-  const reader = await connect(clientWorld("reader"), options);
+  const options = { addresses: [node.address], token: getToken("read") };
+  const reader = await connect(createClientRuntime("reader"), options);
   await reader.client.get("data", key);
   await expect(reader.client.put("data", key, key)).rejects.toMatchObject({
     code: "CLUSTER_REFUSED",

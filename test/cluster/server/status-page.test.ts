@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { NodeProcess } from "../../../cluster/server/node-process.ts";
 import { connect } from "../../../cluster/transport/grpc/connect.ts";
 import { findChromium, openChromium } from "../../reports/page/browser.ts";
-import { freePort } from "../../support/free-port.ts";
-import { clientWorld, startAlone } from "./alone.ts";
+import { findUnusedPort } from "../../support/free-port.ts";
+import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
 const executable = findChromium();
 
@@ -19,10 +19,12 @@ let url = "";
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-page-"));
-  const http = `127.0.0.1:${await freePort()}`;
+  const http = `127.0.0.1:${await findUnusedPort()}`;
   url = `http://${http}`;
-  node = await startAlone(path.join(dir, "data"), { http });
-  const { client, close } = await connect(clientWorld("writer"), { addresses: [node.address] });
+  node = await startSingleNode(path.join(dir, "data"), { http });
+  const { client, close } = await connect(createClientRuntime("writer"), {
+    addresses: [node.address],
+  });
   const bytes = new TextEncoder().encode("k");
   await client.put("data", bytes, bytes);
   close();
@@ -56,7 +58,7 @@ test("the page is served when the program's path contains a space", async () => 
     fs.cpSync(name, path.join(home, name), { recursive: true });
   }
   fs.symlinkSync(path.resolve("node_modules"), path.join(home, "node_modules"));
-  const http = `127.0.0.1:${await freePort()}`;
+  const http = `127.0.0.1:${await findUnusedPort()}`;
   const config = path.join(home, "n1.json");
   const settings = {
     id: "n1",
@@ -90,8 +92,8 @@ describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", 
     try {
       await browser.context.setOffline(false);
       const page = await browser.context.newPage();
-      const complaints: string[] = [];
-      page.on("pageerror", (error) => complaints.push(error.message));
+      const pageErrors: string[] = [];
+      page.on("pageerror", (error) => pageErrors.push(error.message));
       await page.goto(url);
       const members = page.locator("#members tr");
       await expect.poll(() => members.count()).toBe(1);
@@ -102,7 +104,7 @@ describe.skipIf(!executable)("in Chromium (skipped where it is not installed)", 
       );
       await browser.context.setOffline(true);
       await expect.poll(() => page.locator("#note").textContent()).toContain("is not responding");
-      expect(complaints).toEqual([]);
+      expect(pageErrors).toEqual([]);
     } finally {
       await browser.close();
     }

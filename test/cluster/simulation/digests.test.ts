@@ -14,14 +14,14 @@ const recorded = JSON.parse(fs.readFileSync(FILE, "utf8")) as Record<string, str
 const isRecording = process.env.RINGBENCH_RECORD === "1";
 const seen: Record<string, string> = {};
 
-async function compare(scenario: Scenario): Promise<void> {
-  const ofSeeds = new Set<string>();
+async function checkDigest(scenario: Scenario): Promise<void> {
+  const seedDigests = new Set<string>();
   const { digest } = await runScenario(scenario, {
     seeds: upTo(3),
     minutes: 0.1,
-    onSeed: (_seed, outcome) => ofSeeds.add(outcome.digest),
+    onSeed: (_seed, outcome) => seedDigests.add(outcome.digest),
   });
-  expect(ofSeeds.size, "each seed must have a different digest").toBe(3);
+  expect(seedDigests.size, "each seed must have a different digest").toBe(3);
   seen[scenario.name] = digest;
   if (!isRecording) expect(digest).toBe(recorded[scenario.name]);
 }
@@ -29,11 +29,14 @@ async function compare(scenario: Scenario): Promise<void> {
 /** Simulating a thousand members takes minutes. */
 const isLong = ({ name }: Scenario): boolean => name === "gossip-1000";
 
-test.each(SCENARIOS.filter((it) => !isLong(it)))("$name: matches its recorded digest", compare);
+test.each(SCENARIOS.filter((scenario) => !isLong(scenario)))(
+  "$name: matches its recorded digest",
+  checkDigest,
+);
 
 test.runIf(isNightly || isRecording).each(SCENARIOS.filter(isLong))(
   "$name: matches its recorded digest (nightly)",
-  compare,
+  checkDigest,
 );
 
 afterAll(() => {

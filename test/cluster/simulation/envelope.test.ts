@@ -10,17 +10,17 @@ import { isNightly, runScenario, upTo } from "./run-scenario.ts";
 
 const IDS = ["n1", "n2", "n3", "n4"];
 
-function lossOf(node: string, atMs: number): SimulatedFault {
+function createDiskLoss(node: string, atMs: number): SimulatedFault {
   return { kind: "disk-loss", node, atMs, forMs: 100 };
 }
 
-function planOf(faults: readonly SimulatedFault[]): SeedPlan {
+function createPlan(faults: readonly SimulatedFault[]): SeedPlan {
   const nodes = IDS.map((id) => ({ id, engine: "memory" }));
   return { nodes, chaosMs: 100_000, faults, operations: [] };
 }
 
 /** Returns a scenario that repairs within a second, and stores each key on two of four nodes. */
-function scenarioOf(envelope: Scenario["envelope"]): Scenario {
+function createScenario(envelope: Scenario["envelope"]): Scenario {
   return {
     name: "empty",
     description: "",
@@ -31,36 +31,44 @@ function scenarioOf(envelope: Scenario["envelope"]): Scenario {
       ["n1", "n2"],
       ["n3", "n4"],
     ],
-    draw: () => planOf([lossOf("n1", 10), lossOf("n2", 20)]),
+    draw: () => createPlan([createDiskLoss("n1", 10), createDiskLoss("n2", 20)]),
     run: async () => ({ verdicts: [] }) as unknown as SeedOutcome,
   };
 }
 
-const ANYTHING = scenarioOf({ durability: "group" });
+const UNLIMITED = createScenario({ durability: "group" });
 
-function between(...faults: SimulatedFault[]): number {
-  return measurePlan(ANYTHING, planOf(faults)).diskLossesBetweenRepairs;
+function countLossesBetweenRepairs(...faults: SimulatedFault[]): number {
+  return measurePlan(UNLIMITED, createPlan(faults)).diskLossesBetweenRepairs;
 }
 
 describe("measuring a plan", () => {
   test("counts distinct holders of one key that lose a disk before a repair", () => {
-    expect(between()).toBe(0);
-    expect(between(lossOf("n1", 10), lossOf("n1", 300))).toBe(1);
-    expect(between(lossOf("n1", 10), lossOf("n3", 300))).toBe(1);
-    expect(between(lossOf("n1", 10), lossOf("n2", 300))).toBe(2);
-    expect(between(lossOf("n1", 10), lossOf("n2", 1110))).toBe(1);
-    expect(between(lossOf("n1", 10), lossOf("n2", 1109))).toBe(2);
+    expect(countLossesBetweenRepairs()).toBe(0);
+    expect(countLossesBetweenRepairs(createDiskLoss("n1", 10), createDiskLoss("n1", 300))).toBe(1);
+    expect(countLossesBetweenRepairs(createDiskLoss("n1", 10), createDiskLoss("n3", 300))).toBe(1);
+    expect(countLossesBetweenRepairs(createDiskLoss("n1", 10), createDiskLoss("n2", 300))).toBe(2);
+    expect(countLossesBetweenRepairs(createDiskLoss("n1", 10), createDiskLoss("n2", 1110))).toBe(1);
+    expect(countLossesBetweenRepairs(createDiskLoss("n1", 10), createDiskLoss("n2", 1109))).toBe(2);
   });
 
   test("lets any fault between two losses delay the repair", () => {
     const clog: SimulatedFault = { kind: "clog", from: "n3", to: "n4", atMs: 600, forMs: 200 };
-    expect(between(lossOf("n1", 10), clog, lossOf("n2", 1500))).toBe(2);
-    expect(between(lossOf("n2", 1500), clog, lossOf("n1", 10))).toBe(2);
+    expect(
+      countLossesBetweenRepairs(createDiskLoss("n1", 10), clog, createDiskLoss("n2", 1500)),
+    ).toBe(2);
+    expect(
+      countLossesBetweenRepairs(createDiskLoss("n2", 1500), clog, createDiskLoss("n1", 10)),
+    ).toBe(2);
   });
 
   test("reports the total of disk losses, and the worst case between repairs", () => {
-    const losses = [lossOf("n1", 10), lossOf("n1", 300), lossOf("n2", 5000)];
-    expect(measurePlan(ANYTHING, planOf(losses))).toEqual({
+    const losses = [
+      createDiskLoss("n1", 10),
+      createDiskLoss("n1", 300),
+      createDiskLoss("n2", 5000),
+    ];
+    expect(measurePlan(UNLIMITED, createPlan(losses))).toEqual({
       diskLosses: 3,
       diskLossesBetweenRepairs: 1,
       membershipChanges: 0,
@@ -70,23 +78,29 @@ describe("measuring a plan", () => {
 
 describe("a plan that exceeds its scenario's fault envelope", () => {
   test("is rejected by the assertions I1 and I2 of measurePlan", () => {
-    const one = scenarioOf({ durability: "os", diskLossesBetweenRepairs: 1 });
-    expect(() => measurePlan(one, planOf([lossOf("n1", 1), lossOf("n2", 2)]))).toThrow("I1");
-    expect(measurePlan(one, planOf([lossOf("n1", 1)])).diskLosses).toBe(1);
+    const oneLossAllowed = createScenario({ durability: "os", diskLossesBetweenRepairs: 1 });
+    expect(() =>
+      measurePlan(oneLossAllowed, createPlan([createDiskLoss("n1", 1), createDiskLoss("n2", 2)])),
+    ).toThrow("I1");
+    expect(measurePlan(oneLossAllowed, createPlan([createDiskLoss("n1", 1)])).diskLosses).toBe(1);
     const powerLoss: SimulatedFault = { kind: "power-loss", node: "n1", atMs: 1, forMs: 1 };
-    expect(() => measurePlan(one, planOf([powerLoss]))).toThrow("I2");
+    expect(() => measurePlan(oneLossAllowed, createPlan([powerLoss]))).toThrow("I2");
     const kill: SimulatedFault = { ...powerLoss, kind: "kill" };
-    expect(measurePlan(one, planOf([kill])).diskLosses).toBe(0);
-    const inMemory = scenarioOf({ durability: "memory" });
-    expect(() => measurePlan(inMemory, planOf([kill]))).toThrow("I2");
+    expect(measurePlan(oneLossAllowed, createPlan([kill])).diskLosses).toBe(0);
+    const inMemory = createScenario({ durability: "memory" });
+    expect(() => measurePlan(inMemory, createPlan([kill]))).toThrow("I2");
     // The durability of the plan takes precedence over that of the scenario.
-    expect(() => measurePlan(one, { ...planOf([kill]), durability: "memory" })).toThrow("I2");
-    expect(measurePlan(one, { ...planOf([powerLoss]), durability: "sync" }).diskLosses).toBe(0);
+    expect(() =>
+      measurePlan(oneLossAllowed, { ...createPlan([kill]), durability: "memory" }),
+    ).toThrow("I2");
+    expect(
+      measurePlan(oneLossAllowed, { ...createPlan([powerLoss]), durability: "sync" }).diskLosses,
+    ).toBe(0);
   });
 
   test("fails the run of its seed", async () => {
-    const one = scenarioOf({ durability: "group", diskLossesBetweenRepairs: 1 });
-    await expect(runScenario(one, { seeds: [1], minutes: 1 })).rejects.toThrow("I1");
+    const oneLossAllowed = createScenario({ durability: "group", diskLossesBetweenRepairs: 1 });
+    await expect(runScenario(oneLossAllowed, { seeds: [1], minutes: 1 })).rejects.toThrow("I1");
   });
 
   test("is never drawn by a built-in scenario", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { addMeasures, type Counts } from "../../../cluster/simulation/outcome.ts";
 
-function sumOf(a: Counts, b: Counts): Counts | undefined {
+function sumCounts(a: Counts, b: Counts): Counts | undefined {
   return addMeasures({ counts: a }, { counts: b }).counts;
 }
 
@@ -13,8 +13,8 @@ describe("the counts of a scenario", () => {
       reads: 7,
       sides: { minority: { asked: 7, answered: 1 }, majority: { asked: 9 } },
     };
-    expect(sumOf(a, b)).toEqual(sum);
-    expect(sumOf(b, a)).toEqual(sum);
+    expect(sumCounts(a, b)).toEqual(sum);
+    expect(sumCounts(b, a)).toEqual(sum);
     expect(a.sides).toEqual({ minority: { asked: 3 } });
   });
 
@@ -24,7 +24,7 @@ describe("the counts of a scenario", () => {
   });
 
   test("cannot add a count and a group of the same name", () => {
-    expect(() => sumOf({ reads: 1 }, { reads: { all: 1 } })).toThrow("cannot add the group");
-    expect(() => sumOf({ reads: { all: 1 } }, { reads: 1 })).toThrow("cannot add the count");
+    expect(() => sumCounts({ reads: 1 }, { reads: { all: 1 } })).toThrow("cannot add the group");
+    expect(() => sumCounts({ reads: { all: 1 } }, { reads: 1 })).toThrow("cannot add the count");
   });
 });

@@ -14,8 +14,8 @@ export function runScenario(
   scenario: Scenario,
   options: Partial<SimulationOptions> & Pick<SimulationOptions, "seeds" | "minutes">,
 ): Promise<SimulationResult> {
-  const randomOf = (seed: number): Random => new Random(seed);
-  return simulate({ scenario, shrinkAttemptsMax: 0, createRandom: randomOf, ...options });
+  const createRandom = (seed: number): Random => new Random(seed);
+  return simulate({ scenario, shrinkAttemptsMax: 0, createRandom, ...options });
 }
 
 /** Returns the integers from 1 to `count`. */

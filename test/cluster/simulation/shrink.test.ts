@@ -21,30 +21,33 @@ const plan: SeedPlan = {
   })),
 };
 
-function needs(faultNodes: readonly string[], times: readonly number[]) {
+function createFailurePredicate(faultNodes: readonly string[], times: readonly number[]) {
   return async (smaller: SeedPlan): Promise<boolean> => {
     const nodes = smaller.faults.map((fault) => ("node" in fault ? fault.node : ""));
     const kept = smaller.operations.map(({ atMs }) => atMs);
-    return faultNodes.every((it) => nodes.includes(it)) && times.every((it) => kept.includes(it));
+    return (
+      faultNodes.every((required) => nodes.includes(required)) &&
+      times.every((required) => kept.includes(required))
+    );
   };
 }
 
 describe("shrinking", () => {
   test("keeps exactly the faults and operations that cause the failure", async () => {
-    const fails = needs(["n3", "n20"], [7, 100, 299]);
+    const fails = createFailurePredicate(["n3", "n20"], [7, 100, 299]);
     const { kept, hasReachedLimit } = await shrinkPlan(plan, fails, 10_000);
     expect(hasReachedLimit).toBe(false);
     expect(kept).toEqual({ faults: [3, 20], operations: [7, 100, 299] });
   });
 
   test("drops everything if the empty plan fails too", async () => {
-    const { kept, attempts } = await shrinkPlan(plan, needs([], []), 100);
+    const { kept, attempts } = await shrinkPlan(plan, createFailurePredicate([], []), 100);
     expect(kept).toEqual({ faults: [], operations: [] });
     expect(attempts).toBeLessThan(10);
   });
 
   test("stops at the attempt limit, with a plan that still fails", async () => {
-    const fails = needs(["n3"], [7, 100]);
+    const fails = createFailurePredicate(["n3"], [7, 100]);
     const { kept, attempts, hasReachedLimit } = await shrinkPlan(plan, fails, 12);
     expect({ attempts, isStopped: hasReachedLimit }).toEqual({ attempts: 12, isStopped: true });
     expect(kept.operations.length).toBeGreaterThan(2);

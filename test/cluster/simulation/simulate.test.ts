@@ -14,34 +14,38 @@ import { Random } from "../../../workloads/random.ts";
 import { runScenario } from "./run-scenario.ts";
 
 test("an interrupted run stops at once, and its seed is not counted", async () => {
-  const reached: number[] = [];
-  const judged: number[] = [];
-  let isOver = false;
+  const reachedTimesMs: number[] = [];
+  const checkedSeeds: number[] = [];
+  let shouldStop = false;
   const { seeds, violations } = await runScenario(registerScenario, {
     seeds: [7, 8, 9],
     minutes: 0.2,
-    onSeed: (seed) => judged.push(seed),
+    onSeed: (seed) => checkedSeeds.push(seed),
     onTime: (seed, virtualMs) => {
-      if (seed === 8) reached.push(virtualMs);
-      isOver = seed === 8 && virtualMs > 2000;
+      if (seed === 8) reachedTimesMs.push(virtualMs);
+      shouldStop = seed === 8 && virtualMs > 2000;
     },
-    isInterrupted: () => isOver,
+    isInterrupted: () => shouldStop,
   });
-  expect({ seeds, judged, violations }).toEqual({ seeds: 1, judged: [7], violations: [] });
-  expect(reached.at(-1)).toBeLessThan(12_000);
-  expect(reached).toEqual([...reached].sort((a, b) => a - b));
+  expect({ seeds, judged: checkedSeeds, violations }).toEqual({
+    seeds: 1,
+    judged: [7],
+    violations: [],
+  });
+  expect(reachedTimesMs.at(-1)).toBeLessThan(12_000);
+  expect(reachedTimesMs).toEqual([...reachedTimesMs].sort((a, b) => a - b));
 });
 
 test("a signal that arrives while the checkers run is handled before the next seed", async () => {
-  let isHeard = false;
-  const begun = new Set<number>();
+  let isSignalled = false;
+  const startedSeeds = new Set<number>();
   const scenario: Scenario = {
     ...registerScenario,
-    run: async (...given) => {
-      const outcome = await registerScenario.run(...given);
+    run: async (...args) => {
+      const outcome = await registerScenario.run(...args);
       // Like a real signal, this is delivered in the next event-loop tick.
       systemTimer.nextTurn(() => {
-        isHeard = true;
+        isSignalled = true;
       });
       return outcome;
     },
@@ -49,38 +53,40 @@ test("a signal that arrives while the checkers run is handled before the next se
   const { seeds } = await runScenario(scenario, {
     seeds: [7, 8, 9],
     minutes: 0.02,
-    isInterrupted: () => isHeard,
+    isInterrupted: () => isSignalled,
     createRandom: (seed) => {
-      begun.add(seed);
+      startedSeeds.add(seed);
       return new Random(seed);
     },
   });
-  expect({ seeds, begun: [...begun] }).toEqual({ seeds: 1, begun: [7] });
+  expect({ seeds, begun: [...startedSeeds] }).toEqual({ seeds: 1, begun: [7] });
 });
 
 test("removing an operation does not change the random choices of the others", async () => {
   const plan = drawPlan(registerScenario, new Random(7), 0.05) as ClusterPlan;
-  const asked = async (operations: ClusterPlan["operations"]) => {
+  const listRequests = async (operations: ClusterPlan["operations"]) => {
     const random = new Random(7).split("run");
     const { history } = await registerScenario.run({ ...plan, faults: [], operations }, random, "");
     const first = history.filter(({ type, session }) => type === "invoke" && session === "s0");
     return first.map(({ f, key }) => `${f} ${key}`);
   };
-  const whole = await asked(plan.operations);
-  expect(whole.length).toBeGreaterThan(10);
-  const gone = plan.operations.findIndex(({ session }) => session === 0);
-  expect(await asked(plan.operations.toSpliced(gone, 1))).toEqual(whole.slice(1));
+  const allRequests = await listRequests(plan.operations);
+  expect(allRequests.length).toBeGreaterThan(10);
+  const removedIndex = plan.operations.findIndex(({ session }) => session === 0);
+  expect(await listRequests(plan.operations.toSpliced(removedIndex, 1))).toEqual(
+    allRequests.slice(1),
+  );
 });
 
 test("a run that throws is reported as a violation, and later seeds still run", async () => {
   const scenario: Scenario = {
     ...registerScenario,
     run: (plan, random, planted) => {
-      if (plan.nodes.length === nodesOfEight) throw new Error("a checker failed");
+      if (plan.nodes.length === nodeCountOfSeed8) throw new Error("a checker failed");
       return registerScenario.run(plan, random, planted);
     },
   };
-  const nodesOfEight = drawPlan(scenario, new Random(8), 0.02).nodes.length;
+  const nodeCountOfSeed8 = drawPlan(scenario, new Random(8), 0.02).nodes.length;
   const options = { seeds: [7, 8, 9], minutes: 0.02 };
   const { seeds, violations } = await runScenario(scenario, options);
   expect(seeds).toBe(3);
@@ -90,10 +96,10 @@ test("a run that throws is reported as a violation, and later seeds still run", 
 
 test("a liveness violation names the node, or else the session, of the request", () => {
   const event = { index: 0, time: 5e6, process: 0, type: "invoke", f: "get", key: "k" } as const;
-  const told = (more: Partial<HistoryEvent>): string =>
-    checkRequestLiveness([{ ...event, ...more }], 1).violations[0]!.message;
-  expect(told({ session: "s1" })).toContain("sent by s1 at 5 ms");
-  expect(told({ session: "s1", node: "n2" })).toContain("sent to n2 at 5 ms");
+  const getMessage = (overrides: Partial<HistoryEvent>): string =>
+    checkRequestLiveness([{ ...event, ...overrides }], 1).violations[0]!.message;
+  expect(getMessage({ session: "s1" })).toContain("sent by s1 at 5 ms");
+  expect(getMessage({ session: "s1", node: "n2" })).toContain("sent to n2 at 5 ms");
 });
 
 test("seeds without a successful read during the faults are reported", async () => {

@@ -37,15 +37,15 @@ const mode: fc.Arbitrary<ReadMode> = fc.record({
   hedge: fc.boolean(),
 });
 
-const asked = { attempt: number, epoch: number, keyspace: name, timeoutMs: number };
-const order = { openFrom: fc.constant(0), aloneMs: number };
-const replicaAsked = { number, epoch: number, keyspace: name };
+const clientRequestFields = { attempt: number, epoch: number, keyspace: name, timeoutMs: number };
+const orderingFields = { openFrom: fc.constant(0), aloneMs: number };
+const replicaRequestFields = { number, epoch: number, keyspace: name };
 
 const error: fc.Arbitrary<AnswerMessage["error"]> = fc.option(
   fc.record({ code, text, fate: fc.constantFrom("not-done", "unknown") }),
   { nil: undefined },
 );
-const head = {
+const responseFields = {
   attempt: number,
   error,
   answeredBy: fc.record({
@@ -66,31 +66,43 @@ const scanPartRows = fc.array(fc.tuple(bytes, bytes), { maxLength: 4 });
 
 /** One generator per message kind. The type makes a kind without a generator a compile error. */
 export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> = {
-  get: fc.record({ kind: fc.constant(Kind.get), ...asked, key: bytes, consistency, mode }),
+  get: fc.record({
+    kind: fc.constant(Kind.get),
+    ...clientRequestFields,
+    key: bytes,
+    consistency,
+    mode,
+  }),
   put: fc.record({
     kind: fc.constant(Kind.put),
-    ...asked,
+    ...clientRequestFields,
     key: bytes,
     value: maybeBytes,
     context: maybeBytes,
     id,
-    ...order,
+    ...orderingFields,
     consistency,
     wantsValues: fc.boolean(),
   }),
   compareAndSet: fc.record({
     kind: fc.constant(Kind.compareAndSet),
-    ...asked,
+    ...clientRequestFields,
     key: bytes,
     expected: maybeBytes,
     value: maybeBytes,
     id,
-    ...order,
+    ...orderingFields,
   }),
-  getMany: fc.record({ kind: fc.constant(Kind.getMany), ...asked, keys: list, consistency, mode }),
+  getMany: fc.record({
+    kind: fc.constant(Kind.getMany),
+    ...clientRequestFields,
+    keys: list,
+    consistency,
+    mode,
+  }),
   scan: fc.record({
     kind: fc.constant(Kind.scan),
-    ...asked,
+    ...clientRequestFields,
     from: bytes,
     to: maybeBytes,
     limit: number.map((value) => Math.max(1, value)),
@@ -98,20 +110,20 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
   }),
   answer: fc.record({
     kind: fc.constant(Kind.answer),
-    ...head,
+    ...responseFields,
     values: list,
     context: maybeBytes,
     isSwapped: fc.boolean(),
   }),
   manyAnswer: fc.record({
     kind: fc.constant(Kind.manyAnswer),
-    ...head,
+    ...responseFields,
     entries: fc.array(entry, { maxLength: 4 }),
     next: maybeBytes,
   }),
   read: fc.record({
     kind: fc.constant(Kind.read),
-    ...replicaAsked,
+    ...replicaRequestFields,
     key: bytes,
     isDigest: fc.boolean(),
     isDurable: fc.boolean(),
@@ -126,7 +138,7 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
   }),
   coordinate: fc.record({
     kind: fc.constant(Kind.coordinate),
-    ...replicaAsked,
+    ...replicaRequestFields,
     key: bytes,
     value: maybeBytes,
     context: maybeBytes,
@@ -140,7 +152,7 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
   })),
   merge: fc.record({
     kind: fc.constant(Kind.merge),
-    ...replicaAsked,
+    ...replicaRequestFields,
     key: bytes,
     versions: bytes,
     standsInFor: fc.option(name, { nil: undefined }),
@@ -148,7 +160,7 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
   mergeAnswer: fc.record({ kind: fc.constant(Kind.mergeAnswer), number, status }),
   scanPart: fc.record({
     kind: fc.constant(Kind.scanPart),
-    ...replicaAsked,
+    ...replicaRequestFields,
     from: bytes,
     to: maybeBytes,
     limit: number.filter((it) => it > 0),

@@ -21,7 +21,7 @@ const SEED = 5;
 const kinds = Object.entries(messagesByKind);
 
 /** Converts byte fields to plain arrays, so that comparisons ignore the underlying buffers. */
-function comparable(message: Message): unknown {
+function toComparable(message: Message): unknown {
   return JSON.parse(
     JSON.stringify(message, (_, value: unknown) =>
       value instanceof Uint8Array ? { bytes: [...value] } : value,
@@ -30,7 +30,7 @@ function comparable(message: Message): unknown {
 }
 
 /** Returns the decoded message, or undefined if the codec rejects it. Rethrows other errors. */
-function attempt(bytes: Uint8Array): Message | undefined {
+function tryDecode(bytes: Uint8Array): Message | undefined {
   try {
     return decodeMessage(bytes);
   } catch (error) {
@@ -43,17 +43,17 @@ function attempt(bytes: Uint8Array): Message | undefined {
 }
 
 function expectCanonical(bytes: Uint8Array): void {
-  const message = attempt(bytes);
+  const message = tryDecode(bytes);
   if (message !== undefined)
     expect(Buffer.from(encodeMessage(message))).toEqual(Buffer.from(bytes));
 }
 
-function bytesOf(hex: string): Uint8Array {
+function parseHex(hex: string): Uint8Array {
   return Uint8Array.from(Buffer.from(hex.replaceAll(" ", ""), "hex"));
 }
 
 /** Returns encoded samples, copied because the results of `encodeMessage` share a buffer. */
-function samplesOf(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
+function encodeSamples(kind: fc.Arbitrary<Message>, count: number): Uint8Array[] {
   return fc
     .sample(kind, { numRuns: count, seed: SEED })
     .map((message) => encodeMessage(message).slice());
@@ -68,7 +68,7 @@ describe.each(kinds)("%s", (_, kind) => {
     fc.assert(
       fc.property(kind, (message) => {
         const decoded = decodeMessage(encodeMessage(message));
-        expect(comparable(decoded)).toEqual(comparable(message));
+        expect(toComparable(decoded)).toEqual(toComparable(message));
         expect(Object.keys(decoded).sort()).toEqual(Object.keys(message).sort());
       }),
       { numRuns: RUNS, seed: SEED },
@@ -76,16 +76,16 @@ describe.each(kinds)("%s", (_, kind) => {
   });
 
   test("is rejected if it is truncated anywhere or has trailing bytes", () => {
-    for (const bytes of samplesOf(kind, SAMPLES)) {
+    for (const bytes of encodeSamples(kind, SAMPLES)) {
       for (let end = 0; end < bytes.length; end++) {
-        expect(attempt(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
+        expect(tryDecode(bytes.subarray(0, end)), `cut at ${end}`).toBeUndefined();
       }
-      expect(attempt(Uint8Array.of(...bytes, 0))).toBeUndefined();
+      expect(tryDecode(Uint8Array.of(...bytes, 0))).toBeUndefined();
     }
   });
 
   test("with any bit flipped, is rejected or is the encoding of another message", () => {
-    for (const bytes of samplesOf(kind, SAMPLES)) {
+    for (const bytes of encodeSamples(kind, SAMPLES)) {
       for (let bit = 0; bit < bytes.length * 8; bit++) {
         const flipped = bytes.slice();
         flipped[bit >> 3]! ^= 1 << (bit & 7);
@@ -97,12 +97,12 @@ describe.each(kinds)("%s", (_, kind) => {
 
 test("random bytes are rejected, or re-encode to the same bytes", () => {
   const random = new Random(SEED);
-  const all = Object.values(Kind);
+  const kindTags = Object.values(Kind);
   for (let run = 0; run < 20 * RUNS; run++) {
     const bytes = Uint8Array.from({ length: 1 + random.nextBelow(60) }, () =>
       random.nextBelow(random.nextBelow(2) === 0 ? 4 : 256),
     );
-    bytes[0] = all[random.nextBelow(all.length)]!;
+    bytes[0] = kindTags[random.nextBelow(kindTags.length)]!;
     expectCanonical(bytes);
   }
 });
@@ -113,12 +113,12 @@ test("corrupted messages are rejected, or re-encode to the same bytes", () => {
 });
 
 /** Fills the encoder's shared buffer until only `count` bytes are free. */
-function leaveBytes(count: number): void {
-  const filler = (length: number) =>
+function fillSharedBuffer(count: number): void {
+  const encodeFiller = (length: number) =>
     encodeMessage({ kind: Kind.consensus, keyspace: "u", payload: new Uint8Array(length) });
-  filler(20_000); // Gets its own buffer, so the next message starts a new one.
-  const first = filler(1);
-  const second = filler(first.buffer.byteLength - first.length - count - 5);
+  encodeFiller(20_000); // Gets its own buffer, so the next message starts a new one.
+  const first = encodeFiller(1);
+  const second = encodeFiller(first.buffer.byteLength - first.length - count - 5);
   expect(second.buffer).toBe(first.buffer);
   expect(second.byteOffset + second.length).toBe(second.buffer.byteLength - count);
 }
@@ -132,15 +132,29 @@ test("the size bounds hold, so no message overflows the shared buffer", () => {
   const failure = { code: "CLUSTER_CLOSED", text } as const;
   const error = { ...failure, fate: "unknown" } as const;
   const dcs = names.map((_, i) => `${i}`.padStart(64, "d"));
-  const head = { attempt: max, error, answeredBy: { primaries: names, fallbacks: names, dcs } };
+  const responseFields = {
+    attempt: max,
+    error,
+    answeredBy: { primaries: names, fallbacks: names, dcs },
+  };
   const entry = { key: value, values: new Array<Uint8Array>(500).fill(value), context: value };
-  const replicaAsked = { number: max, epoch: max, keyspace: name };
+  const replicaRequestFields = { number: max, epoch: max, keyspace: name };
   const plain = { kind: Kind.answer, context: value, isSwapped: true } as const;
   const messages: Message[] = [
-    { ...plain, ...head, values: [] },
-    { ...plain, ...head, values: [], answeredBy: { primaries: [], fallbacks: [], dcs: [] } },
-    { ...plain, ...head, values: entry.values },
-    { ...head, kind: Kind.manyAnswer, entries: [{ ...entry, error: failure }, entry], next: value },
+    { ...plain, ...responseFields, values: [] },
+    {
+      ...plain,
+      ...responseFields,
+      values: [],
+      answeredBy: { primaries: [], fallbacks: [], dcs: [] },
+    },
+    { ...plain, ...responseFields, values: entry.values },
+    {
+      ...responseFields,
+      kind: Kind.manyAnswer,
+      entries: [{ ...entry, error: failure }, entry],
+      next: value,
+    },
     {
       kind: Kind.scanPartAnswer,
       number: max,
@@ -150,7 +164,7 @@ test("the size bounds hold, so no message overflows the shared buffer", () => {
       versions: entry.values,
     },
     {
-      ...replicaAsked,
+      ...replicaRequestFields,
       kind: Kind.scanPart,
       from: value,
       to: value,
@@ -159,10 +173,10 @@ test("the size bounds hold, so no message overflows the shared buffer", () => {
     },
   ];
   for (const message of messages) {
-    leaveBytes(5000);
+    fillSharedBuffer(5000);
     const expected = encodeMessage(message);
-    expect(comparable(decodeMessage(expected))).toEqual(comparable(message));
-    leaveBytes(expected.length - 1);
+    expect(toComparable(decodeMessage(expected))).toEqual(toComparable(message));
+    fillSharedBuffer(expected.length - 1);
     expect(Buffer.compare(encodeMessage(message), expected), `kind ${message.kind}`).toBe(0);
   }
 });
@@ -180,31 +194,35 @@ test("the example in the header comment of codec.ts is correct", () => {
     versions: Uint8Array.of(1, 0, 255),
     standsInFor: undefined,
   };
-  const bytes = bytesOf(example);
-  expect(comparable(decodeMessage(bytes))).toEqual(comparable(message));
+  const bytes = parseHex(example);
+  expect(toComparable(decodeMessage(bytes))).toEqual(toComparable(message));
   expect([...encodeMessage(message)]).toEqual([...bytes]);
 });
 
 test("a decoding error names the problem and its byte position", () => {
-  const refused = (hex: string): string => {
+  const getDecodeError = (hex: string): string => {
     try {
-      decodeMessage(bytesOf(hex));
+      decodeMessage(parseHex(hex));
     } catch (error) {
       if (error instanceof ClusterError) return `${error.code} ${error.position} ${error.message}`;
     }
     return "";
   };
-  expect(refused("")).toMatch(/^CLUSTER_MESSAGE 0 .*; check that all nodes/);
-  expect(refused("07")).toMatch(/ 0 .*unknown message kind 7/);
-  expect(refused("25 01 08")).toMatch(/ 3 .*unknown status 8/);
-  expect(refused("25 01 00 00")).toMatch(/ 3 .*unexpected trailing data/);
-  expect(refused("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*a flag must be 0 or 1, got 2/);
-  expect(refused("10 01 10")).toMatch(/unknown error code 16/);
-  expect(refused("10 01 01 01 ff 00")).toMatch(/text that is not valid UTF-8/);
-  expect(refused("27 01 00 01 01 61 00 00")).toMatch(/different numbers of keys and versions/);
-  expect(refused("04 01 01 01 75 01 7f")).toMatch(/a list that is longer than the message/);
-  expect(refused("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(/unknown consistency level 10/);
-  expect(refused("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/invalid read mode 12/);
-  expect(refused("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan with a limit of 0/);
-  expect(refused("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/the invalid client id 0/);
+  expect(getDecodeError("")).toMatch(/^CLUSTER_MESSAGE 0 .*; check that all nodes/);
+  expect(getDecodeError("07")).toMatch(/ 0 .*unknown message kind 7/);
+  expect(getDecodeError("25 01 08")).toMatch(/ 3 .*unknown status 8/);
+  expect(getDecodeError("25 01 00 00")).toMatch(/ 3 .*unexpected trailing data/);
+  expect(getDecodeError("20 01 01 01 75 01 6b 02")).toMatch(/ 8 .*a flag must be 0 or 1, got 2/);
+  expect(getDecodeError("10 01 10")).toMatch(/unknown error code 16/);
+  expect(getDecodeError("10 01 01 01 ff 00")).toMatch(/text that is not valid UTF-8/);
+  expect(getDecodeError("27 01 00 01 01 61 00 00")).toMatch(
+    /different numbers of keys and versions/,
+  );
+  expect(getDecodeError("04 01 01 01 75 01 7f")).toMatch(/a list that is longer than the message/);
+  expect(getDecodeError("01 01 01 01 75 01 01 6b 0a 00 00 00")).toMatch(
+    /unknown consistency level 10/,
+  );
+  expect(getDecodeError("01 01 01 01 75 01 01 6b 01 00 00 0c")).toMatch(/invalid read mode 12/);
+  expect(getDecodeError("05 01 01 01 75 01 00 00 00 01 00 00")).toMatch(/a scan with a limit of 0/);
+  expect(getDecodeError("03 01 01 01 75 01 01 6b 00 00 00 01")).toMatch(/the invalid client id 0/);
 });

@@ -4,34 +4,34 @@ import { LocalNetwork } from "../../../cluster/transport/local.ts";
 import { Random } from "../../../workloads/random.ts";
 
 /** An event loop that the test advances manually. */
-class ManualTurns {
+class ManualEventLoop {
   readonly microtasks: (() => void)[] = [];
-  readonly nextTurns: (() => void)[] = [];
+  readonly tickCallbacks: (() => void)[] = [];
 
   microtask(callback: () => void): void {
     this.microtasks.push(callback);
   }
 
   nextTurn(callback: () => void): void {
-    this.nextTurns.push(callback);
+    this.tickCallbacks.push(callback);
   }
 
   /** Runs one delivery round if one is scheduled, and returns whether it did. */
-  round(): boolean {
-    const round = this.microtasks.shift() ?? this.nextTurns.shift();
+  runRound(): boolean {
+    const round = this.microtasks.shift() ?? this.tickCallbacks.shift();
     round?.();
     return round !== undefined;
   }
 
-  all(): void {
-    while (this.round());
+  runAll(): void {
+    while (this.runRound());
   }
 }
 
 const bytes = (...list: number[]): Uint8Array => Uint8Array.from(list);
 
-function pair() {
-  const eventLoop = new ManualTurns();
+function createPair() {
+  const eventLoop = new ManualEventLoop();
   const network = new LocalNetwork(eventLoop);
   const a = network.networkOf("a");
   const b = network.networkOf("b");
@@ -40,128 +40,128 @@ function pair() {
 
 /** Records the datagrams that arrive, as "sender:first byte". */
 function listen(port: NodeNetwork): string[] {
-  const heard: string[] = [];
-  port.onDatagram((from, datagram) => heard.push(`${from}:${datagram[0]}`));
-  return heard;
+  const received: string[] = [];
+  port.onDatagram((from, datagram) => received.push(`${from}:${datagram[0]}`));
+  return received;
 }
 
 describe("the in-process network", () => {
   test("delivers the same bytes, in send order, after the send call returns", () => {
-    const { eventLoop, a, b } = pair();
-    const heard = listen(b);
+    const { eventLoop, a, b } = createPair();
+    const received = listen(b);
     let last: Uint8Array | undefined;
     const datagram = bytes(3);
     a.send("b", bytes(1));
     b.send("b", bytes(2));
     a.send("b", datagram);
-    expect(heard).toEqual([]);
-    eventLoop.all();
-    expect(heard).toEqual(["a:1", "b:2", "a:3"]);
+    expect(received).toEqual([]);
+    eventLoop.runAll();
+    expect(received).toEqual(["a:1", "b:2", "a:3"]);
     b.onDatagram((_from, received) => {
       last = received;
     });
     a.send("b", datagram);
-    eventLoop.all();
+    eventLoop.runAll();
     expect(last).toBe(datagram);
   });
 
   test("delivers a datagram that is sent during a round in the next round", () => {
-    const { eventLoop, a, b } = pair();
-    const heard = listen(a);
+    const { eventLoop, a, b } = createPair();
+    const received = listen(a);
     b.onDatagram((from, datagram) => b.send(from, datagram));
     a.send("b", bytes(1));
     a.send("b", bytes(2));
     expect(eventLoop.microtasks).toHaveLength(1);
-    eventLoop.round();
-    expect(heard).toEqual([]);
+    eventLoop.runRound();
+    expect(received).toEqual([]);
     expect(eventLoop.microtasks).toHaveLength(1);
-    eventLoop.round();
-    expect(heard).toEqual(["b:1", "b:2"]);
-    expect(eventLoop.round()).toBe(false);
+    eventLoop.runRound();
+    expect(received).toEqual(["b:1", "b:2"]);
+    expect(eventLoop.runRound()).toBe(false);
   });
 
   test("yields to the event loop regularly during an endless exchange", () => {
-    const { eventLoop, a, b } = pair();
+    const { eventLoop, a, b } = createPair();
     let delivered = 0;
-    const answer = (port: NodeNetwork, to: string) => () => {
+    const createResponder = (port: NodeNetwork, to: string) => () => {
       delivered++;
       port.send(to, bytes(1));
     };
-    a.onDatagram(answer(a, "b"));
-    b.onDatagram(answer(b, "a"));
+    a.onDatagram(createResponder(a, "b"));
+    b.onDatagram(createResponder(b, "a"));
     for (let i = 0; i < 10; i++) a.send("b", bytes(1));
-    let turnsTaken = 0;
-    let since = 0;
-    let sinceMax = 0;
+    let ticks = 0;
+    let deliveredSinceTick = 0;
+    let deliveredPerTickMax = 0;
     for (let i = 0; i < 10_000; i++) {
       const before = delivered;
-      const isTurn = eventLoop.microtasks.length === 0;
-      expect(eventLoop.microtasks.length + eventLoop.nextTurns.length).toBe(1);
-      eventLoop.round();
-      if (isTurn) {
-        turnsTaken++;
-        since = 0;
+      const isTick = eventLoop.microtasks.length === 0;
+      expect(eventLoop.microtasks.length + eventLoop.tickCallbacks.length).toBe(1);
+      eventLoop.runRound();
+      if (isTick) {
+        ticks++;
+        deliveredSinceTick = 0;
       }
-      since += delivered - before;
-      sinceMax = Math.max(sinceMax, since);
+      deliveredSinceTick += delivered - before;
+      deliveredPerTickMax = Math.max(deliveredPerTickMax, deliveredSinceTick);
     }
-    expect(turnsTaken).toBeGreaterThan(50);
-    expect(sinceMax).toBeLessThanOrEqual(1024);
+    expect(ticks).toBeGreaterThan(50);
+    expect(deliveredPerTickMax).toBeLessThanOrEqual(1024);
   });
 
   test("silently drops datagrams for unknown nodes and nodes without a handler", () => {
-    const { eventLoop, a, b } = pair();
+    const { eventLoop, a, b } = createPair();
     a.send("unknown", bytes(1));
     expect(eventLoop.microtasks).toHaveLength(0);
     a.send("b", bytes(1));
-    eventLoop.all();
-    const heard = listen(b);
+    eventLoop.runAll();
+    const received = listen(b);
     a.send("b", bytes(2));
-    eventLoop.all();
-    expect(heard).toEqual(["a:2"]);
+    eventLoop.runAll();
+    expect(received).toEqual(["a:2"]);
   });
 
   test("cuts off a detached node, and does not pass its datagrams to its replacement", () => {
-    const { eventLoop, network, a, b } = pair();
-    const heard = listen(b);
-    const heardByA = listen(a);
+    const { eventLoop, network, a, b } = createPair();
+    const received = listen(b);
+    const receivedByA = listen(a);
     a.send("b", bytes(1));
     b.send("a", bytes(2));
     network.detach("b");
     network.detach("b");
     b.send("a", bytes(3));
-    const heir = listen(network.networkOf("b"));
+    const receivedByReplacement = listen(network.networkOf("b"));
     a.send("b", bytes(4));
-    eventLoop.all();
-    expect(heard).toEqual([]);
+    eventLoop.runAll();
+    expect(received).toEqual([]);
     // This datagram was already in flight when its sender was detached.
-    expect(heardByA).toEqual(["b:2"]);
-    expect(heir).toEqual(["a:4"]);
+    expect(receivedByA).toEqual(["b:2"]);
+    expect(receivedByReplacement).toEqual(["a:4"]);
     expect(() => network.networkOf("b")).toThrow("b is already attached");
   });
 
   test("still delivers the other datagrams when a handler throws", () => {
-    const { eventLoop, a, b } = pair();
-    const heard: number[] = [];
+    const { eventLoop, a, b } = createPair();
+    const received: number[] = [];
     b.onDatagram((_from, datagram) => {
       if (datagram[0] === 1) throw new Error("broken");
-      heard.push(datagram[0]!);
+      received.push(datagram[0]!);
     });
     for (const first of [1, 2, 1, 3]) a.send("b", bytes(first));
-    expect(() => eventLoop.round()).toThrow("broken");
-    expect(() => eventLoop.round()).toThrow("broken");
-    eventLoop.all();
-    expect(heard).toEqual([2, 3]);
+    expect(() => eventLoop.runRound()).toThrow("broken");
+    expect(() => eventLoop.runRound()).toThrow("broken");
+    eventLoop.runAll();
+    expect(received).toEqual([2, 3]);
   });
 
   test.each([1, 2, 3])("delivers each datagram once, in order (seed %i)", (seed) => {
     const random = new Random(seed);
-    const eventLoop = new ManualTurns();
+    const eventLoop = new ManualEventLoop();
     const network = new LocalNetwork(eventLoop);
     const names = ["a", "b", "c"];
     const ports = names.map((name) => network.networkOf(name));
     const sent = new Map(names.map((name) => [name, [] as string[]]));
-    const heard = new Map(names.map((name) => [name, [] as string[]]));
+    const received = new Map(names.map((name) => [name, [] as string[]]));
     let number = 0;
     let budget = 20_000;
     const send = (from: number): void => {
@@ -174,17 +174,17 @@ describe("the in-process network", () => {
     ports.forEach((port, i) => {
       port.onDatagram((from, datagram) => {
         const [value] = new Int32Array(datagram.buffer);
-        heard.get(names[i]!)!.push(`${from}:${value}`);
-        const answers = random.nextBelow(3);
-        for (let k = 0; k < answers; k++) send(i);
+        received.get(names[i]!)!.push(`${from}:${value}`);
+        const replies = random.nextBelow(3);
+        for (let k = 0; k < replies; k++) send(i);
       });
     });
     while (budget > 0) {
       const burst = random.nextBelow(700);
       for (let i = 0; i < burst; i++) send(random.nextBelow(3));
-      for (let i = random.nextBelow(4); i > 0; i--) eventLoop.round();
+      for (let i = random.nextBelow(4); i > 0; i--) eventLoop.runRound();
     }
-    eventLoop.all();
-    expect(heard).toEqual(sent);
+    eventLoop.runAll();
+    expect(received).toEqual(sent);
   });
 });

@@ -26,11 +26,11 @@ function open(
   });
 }
 
-function take(epochs: ActorEpochs, count: number): number[] {
+function takeEpochs(epochs: ActorEpochs, count: number): number[] {
   return Array.from({ length: count }, () => epochs.next());
 }
 
-function codeOf(run: () => unknown): string | undefined {
+function getErrorCode(run: () => unknown): string | undefined {
   try {
     run();
   } catch (error) {
@@ -45,10 +45,10 @@ describe("ActorEpochs", () => {
     const random = new Random(7);
     const seen = new Set<number>();
     let count = 0;
-    for (let life = 0; life < 60; life++) {
-      const epochs = open(disk.mount(), { seed: life });
+    for (let incarnation = 0; incarnation < 60; incarnation++) {
+      const epochs = open(disk.mount(), { seed: incarnation });
       expect(epochs.start).not.toBe("damaged");
-      for (const epoch of take(epochs, random.nextBelow(5))) {
+      for (const epoch of takeEpochs(epochs, random.nextBelow(5))) {
         expect(epochs.isCurrent(epoch)).toBe(true);
         seen.add(epoch);
         count++;
@@ -98,7 +98,7 @@ describe("ActorEpochs", () => {
     const epochs = open(disk.mount());
     const opened = disk.operations;
     const first = epochs.next();
-    take(epochs, LEASE_EPOCHS - 1);
+    takeEpochs(epochs, LEASE_EPOCHS - 1);
     expect(disk.operations).toBe(opened);
     const last = epochs.next();
     expect(disk.operations).toBeGreaterThan(opened);
@@ -109,21 +109,21 @@ describe("ActorEpochs", () => {
 
   it("starts in a distant range after losing its file, even if only the time differs", () => {
     const disk = new MemoryDisk();
-    const lives = [
+    const incarnations = [
       { seed: 1, nowWallMs: 1000 },
       { seed: 2, nowWallMs: 1000 },
       { seed: 1, nowWallMs: 1001 },
     ];
-    const starts = lives.map((life) => {
-      const epochs = open(disk.mount(), life);
+    const firstEpochs = incarnations.map((incarnation) => {
+      const epochs = open(disk.mount(), incarnation);
       expect(epochs.start).toBe("new");
       const epoch = epochs.next();
       disk.wipe();
       return epoch;
     });
-    for (const [i, a] of starts.entries()) {
+    for (const [i, a] of firstEpochs.entries()) {
       expect(Number.isSafeInteger(a)).toBe(true);
-      for (const b of starts.slice(i + 1)) {
+      for (const b of firstEpochs.slice(i + 1)) {
         expect(Math.abs(a - b)).toBeGreaterThanOrEqual(LEASE_EPOCHS);
       }
     }
@@ -135,22 +135,22 @@ describe("ActorEpochs", () => {
     const old = epochs.next();
     epochs.close({ dataIsDurable: true });
     disk.kill();
-    const sound = disk.mount().readFileSync(FILE);
+    const intact = disk.mount().readFileSync(FILE);
     disk.kill();
-    const broken = [
-      ...Array.from(sound, (byte, at) => sound.map((b, i) => (i === at ? byte ^ 0x10 : b))),
-      ...Array.from(sound, (_, length) => sound.slice(0, length)),
-      new Uint8Array([...sound, 0]),
+    const damagedFiles = [
+      ...Array.from(intact, (byte, at) => intact.map((b, i) => (i === at ? byte ^ 0x10 : b))),
+      ...Array.from(intact, (_, length) => intact.slice(0, length)),
+      new Uint8Array([...intact, 0]),
     ];
-    for (const bytes of broken) {
+    for (const bytes of damagedFiles) {
       const copy = new MemoryDisk(new Map([[FILE, bytes]]));
       const reopened = open(copy.mount(), { seed: 99 });
       expect(reopened.start).toBe("damaged");
       expect(reopened.isCurrent(old)).toBe(false);
     }
-    const moved = new MemoryDisk(new Map([[FILE, sound]]));
+    const moved = new MemoryDisk(new Map([[FILE, intact]]));
     expect(open(moved.mount(), { node: "b", seed: 99 }).start).toBe("damaged");
-    expect(open(new MemoryDisk(new Map([[FILE, sound]])).mount()).start).toBe("clean");
+    expect(open(new MemoryDisk(new Map([[FILE, intact]])).mount()).start).toBe("clean");
   });
 
   it("issues no epoch after a failed write, whichever disk operation failed", () => {
@@ -159,12 +159,12 @@ describe("ActorEpochs", () => {
     for (let at = 1; at <= probe.operations; at++) {
       const disk = new MemoryDisk();
       const epochs = open(disk.mount());
-      const last = take(epochs, LEASE_EPOCHS).at(-1)!;
+      const last = takeEpochs(epochs, LEASE_EPOCHS).at(-1)!;
       disk.failAt(at);
-      const code = codeOf(() => epochs.next());
+      const code = getErrorCode(() => epochs.next());
       if (code === undefined) continue;
       expect(["ENGINE_IO", "ENGINE_READ_ONLY"]).toContain(code);
-      expect(codeOf(() => epochs.next())).toBe(code);
+      expect(getErrorCode(() => epochs.next())).toBe(code);
       disk.losePower();
       expect(open(disk.mount()).next()).toBeGreaterThan(last);
     }
@@ -173,16 +173,16 @@ describe("ActorEpochs", () => {
   it("issues no epoch while the disk is full, or after it is closed", () => {
     const disk = new MemoryDisk();
     disk.capacityBytes = 10;
-    expect(codeOf(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
+    expect(getErrorCode(() => open(disk.mount()))).toBe("ENGINE_NO_SPACE");
     const other = new MemoryDisk();
     const epochs = open(other.mount());
-    take(epochs, LEASE_EPOCHS);
+    takeEpochs(epochs, LEASE_EPOCHS);
     other.capacityBytes = 60;
-    expect(codeOf(() => epochs.next())).toBe("ENGINE_NO_SPACE");
+    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_NO_SPACE");
     other.capacityBytes = Number.POSITIVE_INFINITY;
-    expect(codeOf(() => epochs.next())).toBeUndefined();
+    expect(getErrorCode(() => epochs.next())).toBeUndefined();
     epochs.close({ dataIsDurable: true });
-    expect(codeOf(() => epochs.next())).toBe("ENGINE_CLOSED");
+    expect(getErrorCode(() => epochs.next())).toBe("ENGINE_CLOSED");
   });
 });
 
@@ -190,7 +190,7 @@ it("reads a fuzzed file either as the original or as damaged", () => {
   const samples = [true, false].map((dataIsDurable) => {
     const disk = new MemoryDisk();
     const epochs = open(disk.mount());
-    take(epochs, 3);
+    takeEpochs(epochs, 3);
     epochs.close({ dataIsDurable });
     return disk.files().get(FILE)!;
   });
@@ -202,8 +202,8 @@ it("reads a fuzzed file either as the original or as damaged", () => {
   expect(written.map((text) => text.split(" ")[0])).toEqual(["clean", "crashed"]);
   fuzz({
     samples,
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const found = readFrom(input);
       if (found.startsWith("damaged ")) return false;
       if (!written.includes(found)) throw new Error(`expected one of ${written}, got ${found}`);

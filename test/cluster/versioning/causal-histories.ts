@@ -35,7 +35,7 @@ const writeStep = fc.record({
   isDelete: fc.boolean(),
 });
 
-export function stepLists(options: { readonly retries: boolean }): fc.Arbitrary<Step[]> {
+export function arbitraryStepLists(options: { readonly retries: boolean }): fc.Arbitrary<Step[]> {
   const steps: fc.Arbitrary<Step>[] = [readStep, writeStep, syncStep];
   if (options.retries) steps.push(retryStep);
   return fc.array(fc.oneof(...steps), { maxLength: 50, size: "max" });
@@ -97,7 +97,7 @@ export class Execution {
       }
       case "sync": {
         const { from, to } = step;
-        this.sets[to] = this.#stored(this.policy.merge(this.sets[to]!, this.sets[from]!));
+        this.sets[to] = this.#roundTrip(this.policy.merge(this.sets[to]!, this.sets[from]!));
         for (const request of this.known[from]!) this.known[to]!.add(request);
       }
     }
@@ -114,18 +114,18 @@ export class Execution {
     });
     if (result.outcome === "refused")
       throw new Error("a write was refused although no sibling limit should apply");
-    this.sets[at] = this.#stored(result.set);
+    this.sets[at] = this.#roundTrip(result.set);
     for (const seen of history) this.known[at]!.add(seen);
     this.known[at]!.add(index);
   }
 
   /** Encodes and decodes the set, as storing it in an engine would. */
-  #stored(set: DvvSet): DvvSet {
+  #roundTrip(set: DvvSet): DvvSet {
     return this.policy.decode(this.policy.encode(set));
   }
 
   /** Returns the requests whose versions the replica returns to a reader. */
-  siblings(at: number): number[] {
+  listSiblings(at: number): number[] {
     return this.policy
       .read(this.sets[at]!)
       .siblings.map(({ number }) => number)
@@ -133,7 +133,7 @@ export class Execution {
   }
 
   /** Returns the replica's known requests that are not in the past of another known request. */
-  maximal(at: number): number[] {
+  listMaximalRequests(at: number): number[] {
     const known = [...this.known[at]!];
     return known
       .filter((request) => !known.some((other) => this.requests[other]!.history.has(request)))

@@ -61,10 +61,14 @@ const set: fc.Arbitrary<DvvSet> = fc
 
 const context: fc.Arbitrary<Context> = fc
   .record({ set, timeMs: number, timeCounter: number })
-  .map(({ set: of, timeMs, timeCounter }) => ({ ...computeContext(of), timeMs, timeCounter }));
+  .map(({ set: original, timeMs, timeCounter }) => ({
+    ...computeContext(original),
+    timeMs,
+    timeCounter,
+  }));
 
-function comparable(of: DvvSet | Context): unknown {
-  return of.entries.map(({ node, epoch, counter, slots }) => ({
+function toComparable(original: DvvSet | Context): unknown {
+  return original.entries.map(({ node, epoch, counter, slots }) => ({
     actor: `${node}@${epoch}:${counter}`,
     slots: slots.map((slot) => [
       [slot.client, slot.number, slot.state, slot.timeMs, slot.timeCounter],
@@ -82,23 +86,25 @@ describe("corrupted input", () => {
       assert(computeVersionsHash(bytes, bytes) > 0);
       return decoded;
     };
-    const encode = (of: DvvSet) => encodeSet(of, PolicyTag.dvv);
+    const encode = (original: DvvSet) => encodeSet(original, PolicyTag.dvv);
     fuzzMessages(fc.sample(set, SAMPLES), encode, decode, "VERSION_STATE");
   });
 
   it("to computeVersionsHash is hashed or rejected", () => {
     fuzz({
-      samples: fc.sample(set, SAMPLES).map((of) => encodeSet(of, PolicyTag.dvv).slice()),
-      refusals: ["VERSION_STATE"],
-      takes: (input) => computeVersionsHash(input, input) > 0,
+      samples: fc
+        .sample(set, SAMPLES)
+        .map((original) => encodeSet(original, PolicyTag.dvv).slice()),
+      rejectionCodes: ["VERSION_STATE"],
+      accepts: (input) => computeVersionsHash(input, input) > 0,
     });
   });
 
   it("to decodeContext is rejected", () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((of) => encodeContext(of).slice()),
-      refusals: ["VERSION_CONTEXT"],
-      takes(input, sample) {
+      samples: fc.sample(context, SAMPLES).map((original) => encodeContext(original).slice()),
+      rejectionCodes: ["VERSION_CONTEXT"],
+      accepts(input, sample) {
         decodeContext(input);
         assert.strictEqual(Buffer.compare(input, sample), 0, "a modified context was accepted");
         return true;
@@ -108,9 +114,9 @@ describe("corrupted input", () => {
 
   it("to parseContext is rejected, or is the text of another context", () => {
     fuzz({
-      samples: fc.sample(context, SAMPLES).map((of) => Buffer.from(formatContext(of))),
-      refusals: ["VERSION_CONTEXT"],
-      takes(input) {
+      samples: fc.sample(context, SAMPLES).map((original) => Buffer.from(formatContext(original))),
+      rejectionCodes: ["VERSION_CONTEXT"],
+      accepts(input) {
         const text = Buffer.from(input).toString();
         assert.strictEqual(formatContext(parseContext(text)), text);
         return true;
@@ -120,7 +126,7 @@ describe("corrupted input", () => {
 });
 
 /** Returns the result, or the code of a VersioningError. Rethrows other errors. */
-function attempt<T>(run: () => T): T | string {
+function tryDecode<T>(run: () => T): T | string {
   try {
     return run();
   } catch (error) {
@@ -142,10 +148,10 @@ const mutation: fc.Arbitrary<Mutation> = fc.record({
 });
 
 function mutate(bytes: Uint8Array, { at, byte, kind }: Mutation): Uint8Array {
-  const place = at % (bytes.length + 1);
-  if (kind === "cut") return bytes.slice(0, place);
-  const rest = bytes.subarray(kind === "insert" ? place : place + 1);
-  return new Uint8Array([...bytes.subarray(0, place), byte, ...rest]);
+  const offset = at % (bytes.length + 1);
+  if (kind === "cut") return bytes.slice(0, offset);
+  const rest = bytes.subarray(kind === "insert" ? offset : offset + 1);
+  return new Uint8Array([...bytes.subarray(0, offset), byte, ...rest]);
 }
 
 describe("the encoding of a version set", () => {
@@ -163,9 +169,9 @@ describe("the encoding of a version set", () => {
 
   it("round-trips", () => {
     fc.assert(
-      fc.property(set, (of) => {
-        const decoded = decodeSet(encodeSet(of, PolicyTag.lww), PolicyTag.lww);
-        expect(comparable(decoded)).toEqual(comparable(of));
+      fc.property(set, (original) => {
+        const decoded = decodeSet(encodeSet(original, PolicyTag.lww), PolicyTag.lww);
+        expect(toComparable(decoded)).toEqual(toComparable(original));
       }),
       { numRuns: 500 },
     );
@@ -175,8 +181,11 @@ describe("the encoding of a version set", () => {
     const lengths = [0, 64, 65, 4096, 3_000_000, 100];
     const encoded = lengths.map((length) => {
       const slots = [new Version(1, 1, VersionState.value, new Uint8Array(length).fill(length))];
-      const of = { entries: [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)], anonymous: [] };
-      return encodeSet(of, PolicyTag.dvv);
+      const original = {
+        entries: [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)],
+        anonymous: [],
+      };
+      return encodeSet(original, PolicyTag.dvv);
     });
     for (const [i, length] of lengths.entries()) {
       const value = decodeSet(encoded[i]!, PolicyTag.dvv).entries[0]!.slots[0]!.value();
@@ -186,12 +195,14 @@ describe("the encoding of a version set", () => {
 
   it("is canonical: any input is rejected, or re-encodes to the same bytes", () => {
     const check = (bytes: Uint8Array) => {
-      const decoded = attempt(() => decodeSet(bytes, PolicyTag.dvv));
+      const decoded = tryDecode(() => decodeSet(bytes, PolicyTag.dvv));
       if (typeof decoded === "string") expect(decoded).toBe("VERSION_STATE");
       else expect(Buffer.compare(encodeSet(decoded, PolicyTag.dvv), bytes)).toBe(0);
     };
     fc.assert(
-      fc.property(set, mutation, (of, change) => check(mutate(encodeSet(of, 1), change))),
+      fc.property(set, mutation, (original, change) =>
+        check(mutate(encodeSet(original, 1), change)),
+      ),
       { numRuns: 2000 },
     );
     fc.assert(
@@ -215,14 +226,14 @@ describe("the encoding of a version set", () => {
     ["unknown flags", [1, 1, 0x61, 1, 1, 1, 8, 7, 1]],
   ])("is rejected with %s", (_what, body) => {
     const bytes = new Uint8Array([PolicyTag.dvv, ...body]);
-    expect(attempt(() => decodeSet(bytes, PolicyTag.dvv))).toBe("VERSION_STATE");
+    expect(tryDecode(() => decodeSet(bytes, PolicyTag.dvv))).toBe("VERSION_STATE");
   });
 
   it("is rejected immediately if a count exceeds the size of the input", () => {
     const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
     const claims = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
     for (const claim of claims) {
-      const decoded = attempt(() => decodeSet(new Uint8Array([1, ...claim]), PolicyTag.dvv));
+      const decoded = tryDecode(() => decodeSet(new Uint8Array([1, ...claim]), PolicyTag.dvv));
       expect(decoded).toBe("VERSION_STATE");
     }
   });
@@ -231,10 +242,16 @@ describe("the encoding of a version set", () => {
 describe("contexts", () => {
   it("round-trip through both the binary and the text form", () => {
     fc.assert(
-      fc.property(context, (of) => {
-        for (const back of [decodeContext(encodeContext(of)), parseContext(formatContext(of))]) {
-          expect(comparable(back)).toEqual(comparable(of));
-          expect([back.timeMs, back.timeCounter]).toEqual([of.timeMs, of.timeCounter]);
+      fc.property(context, (original) => {
+        for (const decoded of [
+          decodeContext(encodeContext(original)),
+          parseContext(formatContext(original)),
+        ]) {
+          expect(toComparable(decoded)).toEqual(toComparable(original));
+          expect([decoded.timeMs, decoded.timeCounter]).toEqual([
+            original.timeMs,
+            original.timeCounter,
+          ]);
         }
       }),
       { numRuns: 500 },
@@ -268,16 +285,16 @@ describe("contexts", () => {
     " {}",
     "null",
   ])("are not parsed from the invalid text %j", (text) => {
-    expect(attempt(() => parseContext(text))).toBe("VERSION_CONTEXT");
+    expect(tryDecode(() => parseContext(text))).toBe("VERSION_CONTEXT");
   });
 
   it("are rejected if any byte was changed", () => {
     fc.assert(
-      fc.property(context, mutation, (of, change) => {
-        const bytes = encodeContext(of);
+      fc.property(context, mutation, (original, change) => {
+        const bytes = encodeContext(original);
         const changed = mutate(bytes, change);
         if (Buffer.compare(changed, bytes) === 0) return;
-        expect(attempt(() => decodeContext(changed))).toBe("VERSION_CONTEXT");
+        expect(tryDecode(() => decodeContext(changed))).toBe("VERSION_CONTEXT");
       }),
       { numRuns: 2000 },
     );
@@ -286,11 +303,11 @@ describe("contexts", () => {
   it("are not decoded from random bytes, or from text that is not canonical", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.string(), (bytes, text) => {
-        expect(attempt(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
-        expect(attempt(() => decodeContext(new Uint8Array([0xc1, ...bytes])))).toBe(
+        expect(tryDecode(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
+        expect(tryDecode(() => decodeContext(new Uint8Array([0xc1, ...bytes])))).toBe(
           "VERSION_CONTEXT",
         );
-        const parsed = attempt(() => parseContext(`{${text}`));
+        const parsed = tryDecode(() => parseContext(`{${text}`));
         if (typeof parsed === "string") expect(parsed).toBe("VERSION_CONTEXT");
         else expect(formatContext(parsed)).toBe(`{${text}`);
       }),
@@ -302,6 +319,6 @@ describe("contexts", () => {
     const slots = [new Version(1, 1, VersionState.value, new Uint8Array(3))];
     const entries = [new DvvEntry({ node: "a", epoch: 1 }, 1, slots)];
     const bytes = encodeContext({ entries, timeMs: 0, timeCounter: 0 });
-    expect(attempt(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
+    expect(tryDecode(() => decodeContext(bytes))).toBe("VERSION_CONTEXT");
   });
 });

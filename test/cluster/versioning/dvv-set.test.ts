@@ -16,15 +16,24 @@ import {
   sync,
   update,
 } from "../../../cluster/versioning/dvv-set.ts";
-import { actor, notationOf, set, textOf, version, written } from "./notation.ts";
+import {
+  actor,
+  createClientWrite,
+  decodeVersionText,
+  set,
+  toSetNotation,
+  version,
+} from "./notation.ts";
 
-const byNumber: LessOrEqual = (a, _aBy, b) => Number(textOf(a)) <= Number(textOf(b));
-const bySecond: LessOrEqual = (a, _aBy, b) => secondOf(textOf(a)) <= secondOf(textOf(b));
-const secondOf = (text: string) => Number(text.split(",")[1]);
+const byNumber: LessOrEqual = (a, _aBy, b) =>
+  Number(decodeVersionText(a)) <= Number(decodeVersionText(b));
+const bySecondField: LessOrEqual = (a, _aBy, b) =>
+  parseSecondField(decodeVersionText(a)) <= parseSecondField(decodeVersionText(b));
+const parseSecondField = (text: string) => Number(text.split(",")[1]);
 
 /** Calls `update` for a server that has no set stored yet. */
-function first(of: DvvSet, name: string): DvvSet {
-  return update(of, EMPTY_SET, actor(name));
+function updateEmpty(dvvSet: DvvSet, name: string): DvvSet {
+  return update(dvvSet, EMPTY_SET, actor(name));
 }
 
 const X = set(
@@ -39,83 +48,83 @@ const Y: DvvSet = { entries: X.entries, anonymous: [version("10"), version("0")]
 
 describe("dotted version vector sets", () => {
   it("join returns the version vector of a set", () => {
-    const A = written([], "v1");
-    const A1 = first(A, "a");
-    const B1 = update(written(join(A1), "v2"), A1, actor("b"));
-    const clockOf = (of: DvvSet) => join(of).map(({ node, counter }) => [node, counter]);
-    expect(clockOf(A)).toEqual([]);
-    expect(clockOf(A1)).toEqual([["a", 1]]);
-    expect(clockOf(B1)).toEqual([
+    const A = createClientWrite([], "v1");
+    const A1 = updateEmpty(A, "a");
+    const B1 = update(createClientWrite(join(A1), "v2"), A1, actor("b"));
+    const toClock = (dvvSet: DvvSet) => join(dvvSet).map(({ node, counter }) => [node, counter]);
+    expect(toClock(A)).toEqual([]);
+    expect(toClock(A1)).toEqual([["a", 1]]);
+    expect(toClock(B1)).toEqual([
       ["a", 1],
       ["b", 1],
     ]);
   });
 
   it("update replaces the values that the context covers, and keeps the others", () => {
-    const A0 = first(written([], "v1"), "a");
-    const A1 = update(written(join(A0), "v2"), A0, actor("a"));
-    const A2 = update(written(join(A1), "v3"), A1, actor("b"));
-    const A3 = update(written(join(A0), "v4"), A1, actor("b"));
-    const A4 = update(written(join(A0), "v5"), A1, actor("a"));
-    expect(notationOf(A0)).toEqual([[["a", 1, ["v1"]]], []]);
-    expect(notationOf(A1)).toEqual([[["a", 2, ["v2"]]], []]);
-    expect(notationOf(A2)).toEqual([
+    const A0 = updateEmpty(createClientWrite([], "v1"), "a");
+    const A1 = update(createClientWrite(join(A0), "v2"), A0, actor("a"));
+    const A2 = update(createClientWrite(join(A1), "v3"), A1, actor("b"));
+    const A3 = update(createClientWrite(join(A0), "v4"), A1, actor("b"));
+    const A4 = update(createClientWrite(join(A0), "v5"), A1, actor("a"));
+    expect(toSetNotation(A0)).toEqual([[["a", 1, ["v1"]]], []]);
+    expect(toSetNotation(A1)).toEqual([[["a", 2, ["v2"]]], []]);
+    expect(toSetNotation(A2)).toEqual([
       [
         ["a", 2, []],
         ["b", 1, ["v3"]],
       ],
       [],
     ]);
-    expect(notationOf(A3)).toEqual([
+    expect(toSetNotation(A3)).toEqual([
       [
         ["a", 2, ["v2"]],
         ["b", 1, ["v4"]],
       ],
       [],
     ]);
-    expect(notationOf(A4)).toEqual([[["a", 3, ["v5", "v2"]]], []]);
+    expect(toSetNotation(A4)).toEqual([[["a", 3, ["v5", "v2"]]], []]);
   });
 
   it("sync merges two sets to the same result in either order", () => {
-    const both = (a: DvvSet, b: DvvSet, expected: unknown) => {
-      expect(notationOf(sync(a, b))).toEqual([expected, []]);
-      expect(notationOf(sync(b, a))).toEqual([expected, []]);
+    const expectSync = (a: DvvSet, b: DvvSet, expected: unknown) => {
+      expect(toSetNotation(sync(a, b))).toEqual([expected, []]);
+      expect(toSetNotation(sync(b, a))).toEqual([expected, []]);
     };
     const A = set([["a", 1, ["v1"]]]);
     const A1 = set([["a", 2, ["v2"]]]);
-    const A3 = first(written(join(A1), "v3"), "b");
-    const A4 = first(written(join(A1), "v3"), "c");
-    const older: LessOrEqual = (a, _aBy, b) => textOf(a) > textOf(b);
-    both(set([["a", 1, []]]), set([["a", 2, ["v2", "v1"]]]), [["a", 2, ["v2"]]]);
-    both(A4, A3, [
+    const A3 = updateEmpty(createClientWrite(join(A1), "v3"), "b");
+    const A4 = updateEmpty(createClientWrite(join(A1), "v3"), "c");
+    const older: LessOrEqual = (a, _aBy, b) => decodeVersionText(a) > decodeVersionText(b);
+    expectSync(set([["a", 1, []]]), set([["a", 2, ["v2", "v1"]]]), [["a", 2, ["v2"]]]);
+    expectSync(A4, A3, [
       ["a", 2, []],
       ["b", 1, ["v3"]],
       ["c", 1, ["v3"]],
     ]);
-    both(set([["x", 1, []]]), A, [
+    expectSync(set([["x", 1, []]]), A, [
       ["a", 1, ["v1"]],
       ["x", 1, []],
     ]);
-    both(A, set([["b", 1, ["v2"]]]), [
+    expectSync(A, set([["b", 1, ["v2"]]]), [
       ["a", 1, ["v1"]],
       ["b", 1, ["v2"]],
     ]);
-    expect(notationOf(lww(older, A4))).toEqual(notationOf(sync(A4, lww(older, A4))));
+    expect(toSetNotation(lww(older, A4))).toEqual(toSetNotation(sync(A4, lww(older, A4))));
   });
 
   it("update keeps a concurrent value of the same actor as a sibling", () => {
-    const A0 = first(written([], "v1"), "a");
-    const A1 = update(written([], "v2"), A0, actor("a"));
-    const A2 = update(written(set([["a", 1, []]]).entries, "v3"), A1, actor("a"));
-    expect(notationOf(A0)).toEqual([[["a", 1, ["v1"]]], []]);
-    expect(notationOf(A1)).toEqual([[["a", 2, ["v2", "v1"]]], []]);
-    expect(notationOf(A2)).toEqual([[["a", 3, ["v3", "v2"]]], []]);
+    const A0 = updateEmpty(createClientWrite([], "v1"), "a");
+    const A1 = update(createClientWrite([], "v2"), A0, actor("a"));
+    const A2 = update(createClientWrite(set([["a", 1, []]]).entries, "v3"), A1, actor("a"));
+    expect(toSetNotation(A0)).toEqual([[["a", 1, ["v1"]]], []]);
+    expect(toSetNotation(A1)).toEqual([[["a", 2, ["v2", "v1"]]], []]);
+    expect(toSetNotation(A2)).toEqual([[["a", 3, ["v3", "v2"]]], []]);
   });
 
   it("event increments the actor's counter and adds the value", () => {
     const A = set([["a", 1, ["v1"]]]).entries;
     const withEvent = (name: string) =>
-      notationOf({ entries: event(A, actor(name), version("v2")), anonymous: [] })[0];
+      toSetNotation({ entries: event(A, actor(name), version("v2")), anonymous: [] })[0];
     expect(withEvent("a")).toEqual([["a", 2, ["v2", "v1"]]]);
     expect(withEvent("b")).toEqual([
       ["a", 1, ["v1"]],
@@ -131,10 +140,10 @@ describe("dotted version vector sets", () => {
       ],
       ["3"],
     );
-    expect(textOf(last(byNumber, X)!)).toBe("5");
-    expect(textOf(last(byNumber, Y)!)).toBe("10");
+    expect(decodeVersionText(last(byNumber, X)!)).toBe("5");
+    expect(decodeVersionText(last(byNumber, Y)!)).toBe("10");
     expect(last(byNumber, EMPTY_SET)).toBe(undefined);
-    expect(notationOf(lww(byNumber, X))).toEqual([
+    expect(toSetNotation(lww(byNumber, X))).toEqual([
       [
         ["a", 4, ["5"]],
         ["b", 1, []],
@@ -142,7 +151,7 @@ describe("dotted version vector sets", () => {
       ],
       [],
     ]);
-    expect(notationOf(lww(byNumber, Y))).toEqual([
+    expect(toSetNotation(lww(byNumber, Y))).toEqual([
       [
         ["a", 4, []],
         ["b", 1, []],
@@ -150,7 +159,7 @@ describe("dotted version vector sets", () => {
       ],
       ["10"],
     ]);
-    expect(notationOf(lww(byNumber, Z))).toEqual([
+    expect(toSetNotation(lww(byNumber, Z))).toEqual([
       [
         ["a", 4, ["5"]],
         ["b", 1, []],
@@ -164,7 +173,7 @@ describe("dotted version vector sets", () => {
       ],
       ["2,1001140"],
     );
-    expect(notationOf(lww(bySecond, A))).toEqual([
+    expect(toSetNotation(lww(bySecondField, A))).toEqual([
       [
         ["a", 4, ["5,1002345"]],
         ["b", 1, []],
@@ -174,40 +183,46 @@ describe("dotted version vector sets", () => {
   });
 
   it("reconcile replaces all siblings with one anonymous value", () => {
-    const by = (resolve: (numbers: number[]) => number, of: DvvSet) =>
-      notationOf(reconcile((all) => version(String(resolve(all.map(textOf).map(Number)))), of));
+    const reconcileWith = (resolve: (numbers: number[]) => number, dvvSet: DvvSet) =>
+      toSetNotation(
+        reconcile(
+          (all) => version(String(resolve(all.map(decodeVersionText).map(Number)))),
+          dvvSet,
+        ),
+      );
     const sum = (numbers: number[]) => numbers.reduce((a, b) => a + b, 0);
     const entries = [
       ["a", 4, []],
       ["b", 1, []],
       ["c", 1, []],
     ];
-    expect(by(sum, X)).toEqual([entries, ["10"]]);
-    expect(by(sum, Y)).toEqual([entries, ["20"]]);
-    expect(by((numbers) => Math.min(...numbers), X)).toEqual([entries, ["2"]]);
-    expect(by((numbers) => Math.min(...numbers), Y)).toEqual([entries, ["0"]]);
+    expect(reconcileWith(sum, X)).toEqual([entries, ["10"]]);
+    expect(reconcileWith(sum, Y)).toEqual([entries, ["20"]]);
+    expect(reconcileWith((numbers) => Math.min(...numbers), X)).toEqual([entries, ["2"]]);
+    expect(reconcileWith((numbers) => Math.min(...numbers), Y)).toEqual([entries, ["0"]]);
   });
 
   it("compareSets orders a set before another only if it is strictly older", () => {
     // The first actor in the vectors is the list [a], which Erlang sorts after all atoms.
-    const A = first(written([], "v1"), "~a");
-    const B = first(written(join(A), "v2"), "a");
-    const B2 = first(written(join(A), "v2"), "b");
-    const B3 = first(written(join(A), "v2"), "z");
-    const C = update(written(join(B), "v3"), A, actor("c"));
-    const D = update(written(join(C), "v4"), B2, actor("d"));
-    const pairs = { A, B, B2, B3, C, D } as const;
-    type Name = keyof typeof pairs;
-    const less = (names: string) => {
+    const A = updateEmpty(createClientWrite([], "v1"), "~a");
+    const B = updateEmpty(createClientWrite(join(A), "v2"), "a");
+    const B2 = updateEmpty(createClientWrite(join(A), "v2"), "b");
+    const B3 = updateEmpty(createClientWrite(join(A), "v2"), "z");
+    const C = update(createClientWrite(join(B), "v3"), A, actor("c"));
+    const D = update(createClientWrite(join(C), "v4"), B2, actor("d"));
+    const sets = { A, B, B2, B3, C, D } as const;
+    type Name = keyof typeof sets;
+    const isBefore = (names: string) => {
       const [a, b] = names.split("<") as [Name, Name];
-      return compareSets(pairs[a], pairs[b]) === "before";
+      return compareSets(sets[a], sets[b]) === "before";
     };
-    const named = (list: string, is: boolean) => list.split(" ").map((pair) => [pair, is] as const);
+    const toCases = (list: string, isExpected: boolean) =>
+      list.split(" ").map((pair) => [pair, isExpected] as const);
     const cases = [
-      ...named("A<B A<C B<C B<D B2<D A<D", true),
-      ...named("B2<C B<B2 B2<B A<A C<C D<B2 B3<D", false),
+      ...toCases("A<B A<C B<C B<D B2<D A<D", true),
+      ...toCases("B2<C B<B2 B2<B A<A C<C D<B2 B3<D", false),
     ];
-    for (const [pair, is] of cases) expect(less(pair), pair).toBe(is);
+    for (const [pair, isExpected] of cases) expect(isBefore(pair), pair).toBe(isExpected);
   });
 
   it("equality ignores the values, and the size counts the live versions", () => {
@@ -235,7 +250,7 @@ describe("dotted version vector sets", () => {
     expect(compareSets(B, A)).toBe("equal");
     expect(compareSets(A, C)).not.toBe("equal");
     expect(compareSets(B, C)).not.toBe("equal");
-    expect(countLiveVersions(written([], "v1"))).toBe(1);
+    expect(countLiveVersions(createClientWrite([], "v1"))).toBe(1);
     const D = set(
       [
         ["a", 4, ["v5", "v0"]],

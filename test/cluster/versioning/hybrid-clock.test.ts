@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { VersioningError } from "../../../cluster/versioning/errors.ts";
 import { compareTimes, HybridClock } from "../../../cluster/versioning/hybrid-clock.ts";
 
-function stateOf(clock: HybridClock): [number, number] {
+function getState(clock: HybridClock): [number, number] {
   return [clock.timeMs, clock.counter];
 }
 
@@ -11,51 +11,51 @@ describe("HybridClock", () => {
   it("follows the algorithm in Figure 5 of the hybrid logical clock paper", () => {
     const clock = new HybridClock(100);
     clock.tick(10);
-    expect(stateOf(clock)).toEqual([10, 0]);
+    expect(getState(clock)).toEqual([10, 0]);
     clock.tick(10);
-    expect(stateOf(clock)).toEqual([10, 1]);
+    expect(getState(clock)).toEqual([10, 1]);
     clock.tick(11);
-    expect(stateOf(clock)).toEqual([11, 0]);
+    expect(getState(clock)).toEqual([11, 0]);
     clock.receive(20, 5, 12);
-    expect(stateOf(clock)).toEqual([20, 6]);
+    expect(getState(clock)).toEqual([20, 6]);
     clock.receive(20, 3, 13);
-    expect(stateOf(clock)).toEqual([20, 7]);
+    expect(getState(clock)).toEqual([20, 7]);
     clock.receive(20, 9, 14);
-    expect(stateOf(clock)).toEqual([20, 10]);
+    expect(getState(clock)).toEqual([20, 10]);
     clock.receive(19, 90, 15);
-    expect(stateOf(clock)).toEqual([20, 11]);
+    expect(getState(clock)).toEqual([20, 11]);
     clock.receive(21, 4, 30);
-    expect(stateOf(clock)).toEqual([30, 0]);
+    expect(getState(clock)).toEqual([30, 0]);
   });
 
   it("starts the counter at the microseconds of the wall clock", () => {
     const clock = new HybridClock(100);
     clock.tick(10.25);
-    expect(stateOf(clock)).toEqual([10, 250]);
+    expect(getState(clock)).toEqual([10, 250]);
     clock.tick(10.25);
-    expect(stateOf(clock)).toEqual([10, 251]);
+    expect(getState(clock)).toEqual([10, 251]);
     clock.receive(10, 700, 10.5);
-    expect(stateOf(clock)).toEqual([10, 701]);
+    expect(getState(clock)).toEqual([10, 701]);
     clock.receive(10, 3, 10.75);
-    expect(stateOf(clock)).toEqual([10, 750]);
+    expect(getState(clock)).toEqual([10, 750]);
     clock.receive(12, 3, 11.5);
-    expect(stateOf(clock)).toEqual([12, 4]);
+    expect(getState(clock)).toEqual([12, 4]);
   });
 
   it("keeps advancing when the wall clock jumps back", () => {
     const clock = new HybridClock(0);
     clock.tick(1_000_000);
     clock.tick(10);
-    expect(stateOf(clock)).toEqual([1_000_000, 1]);
+    expect(getState(clock)).toEqual([1_000_000, 1]);
     clock.tick(-5);
-    expect(stateOf(clock)).toEqual([1_000_000, 2]);
+    expect(getState(clock)).toEqual([1_000_000, 2]);
   });
 
   it("rejects a timestamp beyond the allowed drift, and stays unchanged", () => {
     const clock = new HybridClock(50);
     clock.tick(1000);
     clock.receive(1050, 0, 1000);
-    const before = stateOf(clock);
+    const before = getState(clock);
     try {
       clock.receive(1051, 0, 1000);
       expect.fail("accepted");
@@ -63,12 +63,12 @@ describe("HybridClock", () => {
       expect(error).toBeInstanceOf(VersioningError);
       expect((error as VersioningError).code).toBe("VERSION_CLOCK_DRIFT");
     }
-    expect(stateOf(clock)).toEqual(before);
+    expect(getState(clock)).toEqual(before);
     clock.restore(9000, 4);
     clock.tick(1000);
-    expect(stateOf(clock)).toEqual([9000, 5]);
+    expect(getState(clock)).toEqual([9000, 5]);
     clock.restore(8000, 9);
-    expect(stateOf(clock)).toEqual([9000, 5]);
+    expect(getState(clock)).toEqual([9000, 5]);
   });
 
   it("orders each event after those it has seen, whatever the wall clocks show", () => {
@@ -84,15 +84,15 @@ describe("HybridClock", () => {
         for (const { from, to, walls } of steps) {
           const sender = clocks[from]!;
           const receiver = clocks[to]!;
-          const before = stateOf(sender);
+          const before = getState(sender);
           sender.tick(walls[0]);
-          expect(compareTimes(...stateOf(sender), ...before)).toBeGreaterThan(0);
-          const [sentMs, sent] = stateOf(sender);
-          const held = stateOf(receiver);
-          receiver.receive(sentMs, sent, walls[1]);
+          expect(compareTimes(...getState(sender), ...before)).toBeGreaterThan(0);
+          const [sentMs, sentCounter] = getState(sender);
+          const receiverBefore = getState(receiver);
+          receiver.receive(sentMs, sentCounter, walls[1]);
           highest = Math.max(highest, ...walls);
-          expect(compareTimes(...stateOf(receiver), sentMs, sent)).toBeGreaterThan(0);
-          expect(compareTimes(...stateOf(receiver), ...held)).toBeGreaterThan(0);
+          expect(compareTimes(...getState(receiver), sentMs, sentCounter)).toBeGreaterThan(0);
+          expect(compareTimes(...getState(receiver), ...receiverBefore)).toBeGreaterThan(0);
           expect(receiver.timeMs).toBeLessThanOrEqual(highest);
         }
       }),

@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import type { VersioningError } from "../../../cluster/versioning/errors.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
-import { put, textsOf } from "./writes.ts";
+import { put, readSiblingTexts } from "./writes.ts";
 
 describe("the last-write-wins policy", () => {
   it("counts a lost update once, and only if the winner had not seen the version", () => {
@@ -15,7 +15,7 @@ describe("the last-write-wins policy", () => {
     expect(policy.lostUpdates).toBe(0);
     const blind = put(policy, undefined, { value: "v3", by: "b", number: 3, nowWallMs: 30 });
     const merged = policy.merge(seen, blind);
-    expect(textsOf(policy, merged)).toEqual(["v3"]);
+    expect(readSiblingTexts(policy, merged)).toEqual(["v3"]);
     expect(policy.lostUpdates).toBe(1);
     expect(policy.merge(merged, seen)).toEqual(merged);
     expect(policy.lostUpdates).toBe(1);
@@ -27,7 +27,7 @@ describe("the last-write-wins policy", () => {
     const policy = createPolicy("lww");
     const atA = put(policy, undefined, { value: "v", by: "a", number: 1 });
     const atB = put(policy, undefined, { value: "v", by: "b", number: 1 });
-    expect(textsOf(policy, policy.merge(atA, atB))).toEqual(["v"]);
+    expect(readSiblingTexts(policy, policy.merge(atA, atB))).toEqual(["v"]);
     expect(policy.lostUpdates).toBe(0);
   });
 
@@ -37,17 +37,27 @@ describe("the last-write-wins policy", () => {
     const first = put(fast, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 9000 });
     const { context } = fast.read(first);
     const second = put(slow, undefined, { value: "v2", context, by: "b", number: 2, nowWallMs: 5 });
-    expect(textsOf(fast, fast.merge(first, second))).toEqual(["v2"]);
+    expect(readSiblingTexts(fast, fast.merge(first, second))).toEqual(["v2"]);
     expect(fast.lostUpdates).toBe(0);
   });
 
   it.each(["ab", "ba"])(
     "keeps the later of two writes in the same millisecond, in actor order %s",
-    ([one, other]) => {
-      const [near, far] = [createPolicy("lww"), createPolicy("lww")];
-      const first = put(near, undefined, { value: "v1", by: one!, number: 1, nowWallMs: 10.25 });
-      const second = put(far, undefined, { value: "v2", by: other!, number: 2, nowWallMs: 10.75 });
-      expect(textsOf(near, near.merge(first, second))).toEqual(["v2"]);
+    ([firstActor, secondActor]) => {
+      const [firstPolicy, secondPolicy] = [createPolicy("lww"), createPolicy("lww")];
+      const first = put(firstPolicy, undefined, {
+        value: "v1",
+        by: firstActor!,
+        number: 1,
+        nowWallMs: 10.25,
+      });
+      const second = put(secondPolicy, undefined, {
+        value: "v2",
+        by: secondActor!,
+        number: 2,
+        nowWallMs: 10.75,
+      });
+      expect(readSiblingTexts(firstPolicy, firstPolicy.merge(first, second))).toEqual(["v2"]);
     },
   );
 
@@ -56,7 +66,7 @@ describe("the last-write-wins policy", () => {
     const slow = createPolicy("lww");
     const first = put(fast, undefined, { value: "v1", by: "a", number: 1, nowWallMs: 9000 });
     const second = put(slow, first, { value: "v2", by: "b", number: 2, nowWallMs: 5 });
-    expect(textsOf(fast, fast.merge(first, second))).toEqual(["v2"]);
+    expect(readSiblingTexts(fast, fast.merge(first, second))).toEqual(["v2"]);
     expect(slow.lostUpdates).toBe(1);
   });
 
@@ -65,8 +75,8 @@ describe("the last-write-wins policy", () => {
     const policyB = createPolicy("lww");
     const atA = put(policyA, undefined, { value: "z", by: "a", number: 1 });
     const atB = put(policyB, undefined, { value: "y", by: "b", number: 2 });
-    expect(textsOf(policyA, policyA.merge(atA, atB))).toEqual(["y"]);
-    expect(textsOf(policyA, policyA.merge(atB, atA))).toEqual(["y"]);
+    expect(readSiblingTexts(policyA, policyA.merge(atA, atB))).toEqual(["y"]);
+    expect(readSiblingTexts(policyA, policyA.merge(atB, atA))).toEqual(["y"]);
   });
 
   it("rejects a timestamp that is too far ahead, from a client or a node", () => {
@@ -74,7 +84,7 @@ describe("the last-write-wins policy", () => {
     const policy = createPolicy("lww", { maxDriftMs: 500 });
     const set = put(ahead, undefined, { value: "v", by: "a", number: 1, nowWallMs: 5000 });
     const { context } = ahead.read(set);
-    const code = (run: () => void) => {
+    const getErrorCode = (run: () => void) => {
       try {
         run();
       } catch (error) {
@@ -83,8 +93,8 @@ describe("the last-write-wins policy", () => {
       return undefined;
     };
     const late = { value: "w", context, by: "b", number: 2, nowWallMs: 4499 };
-    expect(code(() => put(policy, undefined, late))).toBe("VERSION_CLOCK_DRIFT");
-    expect(code(() => policy.admit(set, 4499))).toBe("VERSION_CLOCK_DRIFT");
-    expect(code(() => policy.admit(set, 4500))).toBe(undefined);
+    expect(getErrorCode(() => put(policy, undefined, late))).toBe("VERSION_CLOCK_DRIFT");
+    expect(getErrorCode(() => policy.admit(set, 4499))).toBe("VERSION_CLOCK_DRIFT");
+    expect(getErrorCode(() => policy.admit(set, 4500))).toBe(undefined);
   });
 });

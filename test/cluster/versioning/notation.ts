@@ -11,17 +11,17 @@ import {
   VersionState,
 } from "../../../cluster/versioning/dvv-set.ts";
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 const requests = new Map<string, number>();
 
 /** Returns a version with the given text as its value. Equal texts share a request number. */
 export function version(value: string): Version {
   const number = requests.get(value) ?? requests.size;
   requests.set(value, number);
-  return new Version(1, number, VersionState.value, text.encode(value));
+  return new Version(1, number, VersionState.value, encoder.encode(value));
 }
 
-export function textOf(stored: Version): string {
+export function decodeVersionText(stored: Version): string {
   return new TextDecoder().decode(stored.value());
 }
 
@@ -43,15 +43,19 @@ export function set(entries: readonly EntryNotation[], anonymous: readonly strin
 }
 
 /** The inverse of `set`. Omits superseded versions, which are kept only to recognise retries. */
-export function notationOf(of: DvvSet): [EntryNotation[], string[]] {
-  const entries = of.entries.map(
-    ({ node, counter, slots }): EntryNotation => [node, counter, slots.filter(isLive).map(textOf)],
+export function toSetNotation(dvvSet: DvvSet): [EntryNotation[], string[]] {
+  const entries = dvvSet.entries.map(
+    ({ node, counter, slots }): EntryNotation => [
+      node,
+      counter,
+      slots.filter(isLive).map(decodeVersionText),
+    ],
   );
-  return [entries, of.anonymous.map(textOf)];
+  return [entries, dvvSet.anonymous.map(decodeVersionText)];
 }
 
 /** Returns a write of `value` by a client that has seen the entries in `context`. */
-export function written(context: readonly DvvEntry[], value: string): DvvSet {
+export function createClientWrite(context: readonly DvvEntry[], value: string): DvvSet {
   return newWithContext(context, version(value));
 }
 

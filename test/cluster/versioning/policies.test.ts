@@ -13,68 +13,73 @@ import {
   createPolicy,
   type PolicyName,
 } from "../../../cluster/versioning/policy.ts";
-import { textOf } from "./notation.ts";
-import { put, textsOf } from "./writes.ts";
+import { decodeVersionText } from "./notation.ts";
+import { put, readSiblingTexts } from "./writes.ts";
 
-const NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
-const text = new TextEncoder();
+const POLICY_NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
+const encoder = new TextEncoder();
 
 /**
  * Two clients alternate in writing the numbers 0 to 98. Each write holds the union of the siblings
  * that the client last saw, plus one new number.
  */
-function countDown(policy: ConflictPolicy): { siblings: readonly Version[]; union: Set<number> } {
+function runInterleavedWriters(policy: ConflictPolicy): {
+  siblings: readonly Version[];
+  union: Set<number>;
+} {
   let set: DvvSet = EMPTY_SET;
   const seen = [EMPTY_SET, EMPTY_SET];
-  const numbersOf = (of: DvvSet) =>
-    policy.read(of).siblings.flatMap((sibling) => textOf(sibling).split(",").map(Number));
+  const listNumbers = (versions: DvvSet) =>
+    policy
+      .read(versions)
+      .siblings.flatMap((sibling) => decodeVersionText(sibling).split(",").map(Number));
   const numbers = [0, 1, ...Array.from({ length: 97 }, (_, i) => 98 - i)];
   for (const number of numbers) {
-    const own = number % 2;
-    const value = [...new Set([...numbersOf(seen[own]!), number])].join();
-    const { context } = policy.read(seen[own]!);
-    const client = own + 1;
+    const clientIndex = number % 2;
+    const value = [...new Set([...listNumbers(seen[clientIndex]!), number])].join();
+    const { context } = policy.read(seen[clientIndex]!);
+    const client = clientIndex + 1;
     set = put(policy, set, { value, context, by: "a", number, client, nowWallMs: number });
-    seen[own] = set;
+    seen[clientIndex] = set;
   }
-  return { siblings: policy.read(set).siblings, union: new Set(numbersOf(set)) };
+  return { siblings: policy.read(set).siblings, union: new Set(listNumbers(set)) };
 }
 
 describe("sibling explosion", () => {
   const all = new Set(Array.from({ length: 99 }, (_, i) => i));
 
   it("dvv ends with exactly two siblings, which contain every number", () => {
-    const { siblings, union } = countDown(createPolicy("dvv"));
+    const { siblings, union } = runInterleavedWriters(createPolicy("dvv"));
     expect(siblings.length).toBe(2);
     expect(union).toEqual(all);
   });
 
   it("vector-clock ends with 99 siblings, one for every value written", () => {
-    const { siblings, union } = countDown(createPolicy("vector-clock"));
+    const { siblings, union } = runInterleavedWriters(createPolicy("vector-clock"));
     expect(siblings.length).toBe(99);
     expect(union).toEqual(all);
   });
 
   it("lww ends with one version, and has lost some numbers", () => {
     const policy = createPolicy("lww");
-    const { siblings, union } = countDown(policy);
+    const { siblings, union } = runInterleavedWriters(policy);
     expect(siblings.length).toBe(1);
     expect(union.size).toBeLessThan(99);
     expect(policy.lostUpdates).toBeGreaterThan(0);
   });
 });
 
-describe.each(NAMES)("%s", (name) => {
+describe.each(POLICY_NAMES)("%s", (name) => {
   it("reuses an incoming set that dominates the local one, after any number of writes", () => {
     const policy = createPolicy(name);
-    let held = put(policy, undefined, { value: "v", by: "a", number: 1 });
+    let local = put(policy, undefined, { value: "v", by: "a", number: 1 });
     for (let number = 2; number <= 20; number++) {
-      const { context } = policy.read(held);
+      const { context } = policy.read(local);
       const by = "abc"[(number * 5) % 3]!;
-      const written = put(policy, held, { value: "v", context, by, number });
+      const written = put(policy, local, { value: "v", context, by, number });
       const received = policy.decode(policy.encode(written));
-      expect(policy.merge(held, received).entries).toBe(received.entries);
-      held = written;
+      expect(policy.merge(local, received).entries).toBe(received.entries);
+      local = written;
     }
   });
 
@@ -106,7 +111,7 @@ describe.each(NAMES)("%s", (name) => {
 
   it("rejects sets encoded by the other policies", () => {
     const policy = createPolicy(name);
-    for (const other of NAMES.filter((each) => each !== name)) {
+    for (const other of POLICY_NAMES.filter((each) => each !== name)) {
       const set = put(createPolicy(other), undefined, { value: "v", by: "a", number: 1 });
       expect(() => policy.decode(createPolicy(other).encode(set))).toThrow(VersioningError);
     }
@@ -123,28 +128,31 @@ describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
       there = put(policy, there, { value: `t${number}`, by: "b", number: number + 10 });
     }
     const write = { request: { client: 1, number: 9 }, actor: { node: "a", epoch: 1 } };
-    const refused = policy.update(here, { ...write, value: text.encode("x"), nowWallMs: 0 });
+    const refused = policy.update(here, { ...write, value: encoder.encode("x"), nowWallMs: 0 });
     expect(refused).toEqual({ outcome: "refused", siblings: 2, siblingsMax: 2 });
     const merged = policy.merge(here, there);
-    expect(textsOf(policy, merged)).toEqual(["h1", "h2", "t1", "t2"]);
+    expect(readSiblingTexts(policy, merged)).toEqual(["h1", "h2", "t1", "t2"]);
     const { context } = policy.read(merged);
     const resolved = put(policy, merged, { value: "r", context, by: "a", number: 20 });
-    expect(textsOf(policy, resolved)).toEqual(["r"]);
+    expect(readSiblingTexts(policy, resolved)).toEqual(["r"]);
   });
 });
 
 describe("vector-clock", () => {
   it("keeps all siblings unless a write has seen them all; dvv keeps only the unseen", () => {
-    const siblingsAfter = (name: PolicyName) => {
+    const listFinalSiblings = (name: PolicyName) => {
       const policy = createPolicy(name);
       const first = put(policy, undefined, { value: "v1", by: "a", number: 1 });
       const { context } = policy.read(first);
       const other = put(policy, undefined, { value: "x", by: "b", number: 2 });
       const both = policy.merge(first, other);
-      return textsOf(policy, put(policy, both, { value: "v2", context, by: "a", number: 3 }));
+      return readSiblingTexts(
+        policy,
+        put(policy, both, { value: "v2", context, by: "a", number: 3 }),
+      );
     };
-    expect(siblingsAfter("dvv")).toEqual(["v2", "x"]);
-    expect(siblingsAfter("vector-clock")).toEqual(["v1", "v2", "x"]);
+    expect(listFinalSiblings("dvv")).toEqual(["v2", "x"]);
+    expect(listFinalSiblings("vector-clock")).toEqual(["v1", "v2", "x"]);
   });
 
   it("keeps a sibling that the writer overwrote on another replica", () => {
@@ -155,7 +163,7 @@ describe("vector-clock", () => {
     const behind = put(policy, first, { value: "x", by: "b", number: 3 });
     const seen = policy.read(second).context;
     const third = put(policy, behind, { value: "v3", context: seen, by: "b", number: 4 });
-    expect(textsOf(policy, third)).toEqual(["v1", "v3", "x"]);
-    expect(textsOf(policy, policy.merge(third, second))).toEqual(["v2", "v3", "x"]);
+    expect(readSiblingTexts(policy, third)).toEqual(["v1", "v3", "x"]);
+    expect(readSiblingTexts(policy, policy.merge(third, second))).toEqual(["v2", "v3", "x"]);
   });
 });

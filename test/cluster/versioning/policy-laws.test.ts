@@ -4,14 +4,14 @@
 import fc from "fast-check";
 import { describe, expect, it, vi } from "vitest";
 import { createPolicy, type PolicyName } from "../../../cluster/versioning/policy.ts";
-import { Execution, type Step, stepLists } from "./causal-histories.ts";
+import { arbitraryStepLists, Execution, type Step } from "./causal-histories.ts";
 
-const NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
+const POLICY_NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 const IS_NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 vi.setConfig({ testTimeout: IS_NIGHTLY ? 600_000 : 60_000 });
 const RUNS = IS_NIGHTLY ? 10_000 : 300;
 /** A request memory that is large enough to remember every request of an execution. */
-const ALL = 1000;
+const REMEMBER_ALL = 1000;
 
 function execute(name: PolicyName, steps: readonly Step[], requestMemory?: number): Execution {
   const options = requestMemory === undefined ? {} : { requestMemory };
@@ -41,17 +41,21 @@ function isSubset(a: ReadonlySet<number>, b: ReadonlySet<number>): boolean {
   return true;
 }
 
-describe.each(NAMES)("%s", (name) => {
+describe.each(POLICY_NAMES)("%s", (name) => {
   it("merges in any order to the same bytes", () => {
     fc.assert(
-      fc.property(stepLists({ retries: false }), (steps) => expectLaws(execute(name, steps))),
+      fc.property(arbitraryStepLists({ retries: false }), (steps) =>
+        expectLaws(execute(name, steps)),
+      ),
       { numRuns: RUNS / 2 },
     );
   });
 
   it("merges in any order with retries too, if all requests are remembered", () => {
     fc.assert(
-      fc.property(stepLists({ retries: true }), (steps) => expectLaws(execute(name, steps, ALL))),
+      fc.property(arbitraryStepLists({ retries: true }), (steps) =>
+        expectLaws(execute(name, steps, REMEMBER_ALL)),
+      ),
       { numRuns: RUNS / 2 },
     );
   });
@@ -62,13 +66,19 @@ describe.each(NAMES)("%s", (name) => {
 describe.each(["dvv", "lww"] as const)("%s", (name) => {
   it("orders two sets as their causal histories are ordered", () => {
     fc.assert(
-      fc.property(stepLists({ retries: false }), (steps) => {
+      fc.property(arbitraryStepLists({ retries: false }), (steps) => {
         const { policy, sets, known } = execute(name, steps);
         for (const [i, a] of sets.entries()) {
           for (const [k, b] of sets.entries()) {
-            const less = isSubset(known[i]!, known[k]!);
-            const more = isSubset(known[k]!, known[i]!);
-            const order = less ? (more ? "equal" : "before") : more ? "after" : "concurrent";
+            const isContained = isSubset(known[i]!, known[k]!);
+            const isContaining = isSubset(known[k]!, known[i]!);
+            const order = isContained
+              ? isContaining
+                ? "equal"
+                : "before"
+              : isContaining
+                ? "after"
+                : "concurrent";
             expect(policy.compare(a, b)).toBe(order);
             expect(policy.isEqual(a, b)).toBe(order === "equal");
           }
@@ -85,9 +95,9 @@ describe("dvv", () => {
     for (const step of steps) {
       execution.run(step);
       for (const at of execution.sets.keys()) {
-        const siblings = execution.siblings(at).join();
-        if (siblings !== execution.maximal(at).join()) {
-          expect(siblings, `siblings at ${at}`).toBe(execution.maximal(at).join());
+        const siblings = execution.listSiblings(at).join();
+        if (siblings !== execution.listMaximalRequests(at).join()) {
+          expect(siblings, `siblings at ${at}`).toBe(execution.listMaximalRequests(at).join());
         }
       }
     }
@@ -95,14 +105,16 @@ describe("dvv", () => {
 
   it("keeps exactly the writes that no other write has seen", () => {
     fc.assert(
-      fc.property(stepLists({ retries: false }), (steps) => expectMaximal(steps)),
+      fc.property(arbitraryStepLists({ retries: false }), (steps) => expectMaximal(steps)),
       { numRuns: RUNS },
     );
   });
 
   it("treats a request that was coordinated several times as one write", () => {
     fc.assert(
-      fc.property(stepLists({ retries: true }), (steps) => expectMaximal(steps, ALL)),
+      fc.property(arbitraryStepLists({ retries: true }), (steps) =>
+        expectMaximal(steps, REMEMBER_ALL),
+      ),
       { numRuns: RUNS },
     );
   });
@@ -111,13 +123,15 @@ describe("dvv", () => {
 describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
   it.each([0, 1, 2])("loses no write when it remembers %i requests per actor", (memory) => {
     fc.assert(
-      fc.property(stepLists({ retries: true }), (steps) => {
+      fc.property(arbitraryStepLists({ retries: true }), (steps) => {
         const execution = execute(name, [], memory);
         for (const step of steps) {
           execution.run(step);
           for (const at of execution.sets.keys()) {
-            const siblings = new Set(execution.siblings(at));
-            const lost = execution.maximal(at).filter((request) => !siblings.has(request));
+            const siblings = new Set(execution.listSiblings(at));
+            const lost = execution
+              .listMaximalRequests(at)
+              .filter((request) => !siblings.has(request));
             if (lost.length > 0) expect.fail(`replica ${at} lost ${lost.join()}`);
             if (!isSubset(siblings, execution.known[at]!))
               expect.fail("a replica holds a sibling that it never received");

@@ -53,17 +53,17 @@ interface State {
   readonly known: ReadonlySet<number>;
 }
 
-const NOTHING: State = { record: undefined, known: new Set() };
+const EMPTY_STATE: State = { record: undefined, known: new Set() };
 
 class Replica {
   readonly #node: string;
   readonly #mode: EpochMode;
   readonly #disk = new MemoryDisk();
-  #lives = 0;
+  #incarnation = 0;
   #epochs!: ActorEpochs;
   versions!: ReplicaVersions;
-  state = NOTHING;
-  synced = NOTHING;
+  state = EMPTY_STATE;
+  synced = EMPTY_STATE;
 
   constructor(node: string, mode: EpochMode) {
     this.#node = node;
@@ -76,22 +76,22 @@ class Replica {
       files: this.#disk.mount(),
       dir: "/epochs",
       node: this.#node,
-      random: new Random(5).split(this.#node).split(this.#lives++),
+      random: new Random(5).split(this.#node).split(this.#incarnation++),
       nowWallMs: 1000,
     });
     const policy = createPolicy("dvv", { siblingsMax: 1000 });
     this.versions = new ReplicaVersions({ policy, epochs: this.#epochs, mode: this.#mode });
   }
 
-  end(kind: "crash" | "fall-back" | "restart" | "wipe"): void {
+  restartAfter(kind: "crash" | "fall-back" | "restart" | "wipe"): void {
     if (kind === "restart") {
       this.synced = this.state;
       this.#epochs.close({ dataIsDurable: true });
     }
     if (kind === "wipe") {
       this.#disk.wipe();
-      this.state = NOTHING;
-      this.synced = NOTHING;
+      this.state = EMPTY_STATE;
+      this.synced = EMPTY_STATE;
     } else this.#disk.losePower();
     if (kind === "fall-back") this.state = this.synced;
     this.#start();
@@ -150,12 +150,12 @@ function run(mode: EpochMode, list: readonly Step[]): void {
         at.synced = at.state;
         break;
       default:
-        at.end(step.kind);
+        at.restartAfter(step.kind);
     }
     for (const [i, { state }] of replicas.entries()) {
       const known = [...state.known];
-      const seen = (write: number) => known.some((other) => histories[other]!.has(write));
-      const maximal = known.filter((write) => !seen(write)).sort((a, b) => a - b);
+      const isOverwritten = (write: number) => known.some((other) => histories[other]!.has(write));
+      const maximal = known.filter((write) => !isOverwritten(write)).sort((a, b) => a - b);
       const siblings = replicas[i]!.siblings();
       if (siblings.join() !== maximal.join()) expect(siblings, `replica ${i}`).toEqual(maximal);
     }

@@ -12,12 +12,12 @@ import {
 } from "../../../cluster/versioning/replica-versions.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { textOf } from "./notation.ts";
+import { decodeVersionText } from "./notation.ts";
 
 /** Whether a replica starts a new epoch after it may have lost data. */
 type EpochMode = "on" | "off";
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 let requests = 0;
 
 /** A replica of one key. */
@@ -26,7 +26,7 @@ class Replica {
   readonly #disk = new MemoryDisk();
   readonly #mode: EpochMode;
   readonly #policy: PolicyName;
-  #lives = 0;
+  #incarnation = 0;
   versions: ReplicaVersions;
   record: Uint8Array | undefined;
 
@@ -42,7 +42,7 @@ class Replica {
       files: this.#disk.mount(),
       dir: "/epochs",
       node: this.node,
-      random: new Random(11).split(this.node).split(this.#lives++),
+      random: new Random(11).split(this.node).split(this.#incarnation++),
       nowWallMs: 1000,
     });
     const policy = createPolicy(this.#policy);
@@ -64,7 +64,7 @@ class Replica {
 
   coordinate(value: string, context?: Context, number = ++requests): CoordinateResult {
     const result = this.versions.coordinate(this.record, {
-      value: text.encode(value),
+      value: encoder.encode(value),
       ...(context === undefined ? {} : { context }),
       request: { client: 1, number },
       nowWallMs: 1000,
@@ -85,7 +85,7 @@ class Replica {
   }
 
   siblings(): string[] {
-    return this.versions.read(this.record!).siblings.map(textOf).sort();
+    return this.versions.read(this.record!).siblings.map(decodeVersionText).sort();
   }
 
   context(): Context {
@@ -166,7 +166,7 @@ describe("a replica that lost a key and then receives a replicated write", () =>
 });
 
 describe("a replica whose engine rolled back", () => {
-  const fallBack = (mode: EpochMode) => {
+  const prepareRollback = (mode: EpochMode) => {
     const [a, b] = [new Replica("a", mode), new Replica("b", mode)];
     a.coordinate("v1");
     const old = a.record;
@@ -176,7 +176,7 @@ describe("a replica whose engine rolled back", () => {
   };
 
   it("writes under a new epoch after a crash", () => {
-    const { a, b, old } = fallBack("on");
+    const { a, b, old } = prepareRollback("on");
     a.crash(old);
     expect(a.coordinate("v3")).toMatchObject({ usedNewEpoch: true });
     exchangeAll([a, b]);
@@ -198,7 +198,7 @@ describe("a replica whose engine rolled back", () => {
   });
 
   it("loses a write after a crash without epochs", () => {
-    const { a, b, old } = fallBack("off");
+    const { a, b, old } = prepareRollback("off");
     a.crash(old);
     a.coordinate("v3");
     exchangeAll([a, b]);
@@ -206,7 +206,7 @@ describe("a replica whose engine rolled back", () => {
   });
 
   it("detects the rollback when another replica has seen more of its events", () => {
-    const { a, b, old } = fallBack("on");
+    const { a, b, old } = prepareRollback("on");
     a.record = old;
     expect(b.sendTo(a)).toMatchObject({ hadLostEvents: true, isChanged: true });
     expect(b.sendTo(a)).toMatchObject({ hadLostEvents: false, isChanged: false });
@@ -215,7 +215,7 @@ describe("a replica whose engine rolled back", () => {
   });
 
   it("detects the rollback when a client has seen more of its events", () => {
-    const { a, b, old } = fallBack("on");
+    const { a, b, old } = prepareRollback("on");
     const context = b.context();
     a.record = old;
     expect(a.coordinate("v3", context)).toMatchObject({ usedNewEpoch: true });

@@ -3,7 +3,7 @@
 import { describe, expect, it } from "vitest";
 import { type DvvSet, EMPTY_SET } from "../../../cluster/versioning/dvv-set.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
-import { put, textsOf } from "./writes.ts";
+import { put, readSiblingTexts } from "./writes.ts";
 
 const SIBLING_POLICIES = ["dvv", "vector-clock"] as const;
 
@@ -16,31 +16,31 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
 
   it("is one sibling, in either merge order", () => {
     for (const set of [policy.merge(atA, atB), policy.merge(atB, atA)]) {
-      expect(textsOf(policy, set)).toEqual(["v"]);
+      expect(readSiblingTexts(policy, set)).toEqual(["v"]);
       expect(policy.siblingCount(set)).toBe(1);
       expect(policy.merge(policy.merge(set, atA), atB)).toEqual(set);
     }
   });
 
   it("is overwritten by a write that saw only one of its events, on any coordinator", () => {
-    const over = { value: "w", context, number: 2, client: 2 };
+    const overwrite = { value: "w", context, number: 2, client: 2 };
     // A replica always holds the events that it created, so not every actor can have every stored
     // set.
-    const places = [
+    const coordinators = [
       { stored: atA, actors: ["a", "c"] },
       { stored: atB, actors: ["b", "c"] },
       // With plain vector clocks, the context of one event does not cover the merged clock.
       ...(name === "dvv" ? [{ stored: policy.merge(atA, atB), actors: ["a", "b", "c"] }] : []),
       { stored: EMPTY_SET, actors: ["c"] },
     ];
-    for (const { stored, actors } of places) {
+    for (const { stored, actors } of coordinators) {
       for (const by of actors) {
-        const written = put(policy, stored, { ...over, by });
+        const written = put(policy, stored, { ...overwrite, by });
         const merges = [atA, atB, policy.merge(atA, atB)].flatMap((set) => [
           policy.merge(written, set),
           policy.merge(set, written),
         ]);
-        for (const set of merges) expect(textsOf(policy, set)).toEqual(["w"]);
+        for (const set of merges) expect(readSiblingTexts(policy, set)).toEqual(["w"]);
       }
     }
   });
@@ -49,16 +49,16 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
     const second = put(policy, atA, { value: "w", context, by: "a", number: 2, client: 2 });
     const seen = policy.read(second).context;
     const third = put(policy, second, { value: "x", context: seen, by: "a", number: 3 });
-    expect(textsOf(policy, policy.merge(third, atB))).toEqual(["x"]);
-    expect(textsOf(policy, policy.merge(atB, third))).toEqual(["x"]);
+    expect(readSiblingTexts(policy, policy.merge(third, atB))).toEqual(["x"]);
+    expect(readSiblingTexts(policy, policy.merge(atB, third))).toEqual(["x"]);
   });
 
   it("stays overwritten in a merge with both events, however many writes followed", () => {
     const both = policy.merge(atA, atB);
     let set = put(policy, atA, { value: "w2", context, by: "a", number: 2, client: 2 });
     for (let number = 3; number < 12; number++) {
-      expect(textsOf(policy, policy.merge(set, both))).toEqual([`w${number - 1}`]);
-      expect(textsOf(policy, policy.merge(both, set))).toEqual([`w${number - 1}`]);
+      expect(readSiblingTexts(policy, policy.merge(set, both))).toEqual([`w${number - 1}`]);
+      expect(readSiblingTexts(policy, policy.merge(both, set))).toEqual([`w${number - 1}`]);
       const seen = policy.read(set).context;
       set = put(policy, set, { value: `w${number}`, context: seen, by: "a", number });
     }
@@ -67,7 +67,9 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
   it("stays overwritten in a merge with both events, even with no request memory", () => {
     const forgetful = createPolicy(name, { requestMemory: 0 });
     const set = put(forgetful, atA, { value: "w", context, by: "a", number: 2, client: 2 });
-    expect(textsOf(forgetful, forgetful.merge(set, policy.merge(atA, atB)))).toEqual(["w"]);
+    expect(readSiblingTexts(forgetful, forgetful.merge(set, policy.merge(atA, atB)))).toEqual([
+      "w",
+    ]);
   });
 
   it("counts once among many siblings, and is overwritten as one write", () => {
@@ -79,7 +81,7 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
     }
     expect(remembering.siblingCount(remembering.merge(here, there))).toBe(60);
     const seen = remembering.read(here).context;
-    const over = put(remembering, here, { value: "r", context: seen, by: "a", number: 99 });
-    expect(textsOf(remembering, remembering.merge(over, there))).toEqual(["r"]);
+    const overwrite = put(remembering, here, { value: "r", context: seen, by: "a", number: 99 });
+    expect(readSiblingTexts(remembering, remembering.merge(overwrite, there))).toEqual(["r"]);
   });
 });

@@ -56,8 +56,8 @@ type Replies = Readonly<Record<number, readonly VectorClock[]>>;
 
 const a = clock(1, 2, 2, 3);
 const b = clock(1, 2, 3, 3);
-const everywhere = (nodes: readonly number[], of: readonly VectorClock[]) =>
-  nodes.flatMap((node) => of.map((version): [number, VectorClock] => [node, version]));
+const createRepairs = (nodes: readonly number[], versions: readonly VectorClock[]) =>
+  nodes.flatMap((node) => versions.map((version): [number, VectorClock] => [node, version]));
 
 const cases: readonly (readonly [string, Replies, readonly (readonly [number, VectorClock])[]])[] =
   [
@@ -73,25 +73,25 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
       "all versions are concurrent",
       { 1: [clock(1)], 2: [clock(2)], 3: [clock(3)] },
       [
-        ...everywhere([1], [clock(2), clock(3)]),
-        ...everywhere([2], [clock(1), clock(3)]),
-        ...everywhere([3], [clock(1), clock(2)]),
+        ...createRepairs([1], [clock(2), clock(3)]),
+        ...createRepairs([2], [clock(1), clock(3)]),
+        ...createRepairs([3], [clock(1), clock(2)]),
       ],
     ],
     [
       "one version dominates two concurrent ones",
       { 1: [clock(1, 1, 2, 2)], 2: [clock(1)], 3: [clock(2)] },
-      everywhere([2, 3], [clock(1, 1, 2, 2)]),
+      createRepairs([2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
       "one clock is empty, and one dominates the others",
       { 1: [clock()], 2: [clock(1)], 3: [clock(1)], 4: [clock(1, 1)] },
-      everywhere([1, 2, 3], [clock(1, 1)]),
+      createRepairs([1, 2, 3], [clock(1, 1)]),
     ],
     [
       "one clock is empty, two are concurrent, and one dominates them",
       { 1: [clock()], 2: [clock(1)], 3: [clock(2)], 4: [clock(1, 1, 2, 2)] },
-      everywhere([1, 2, 3], [clock(1, 1, 2, 2)]),
+      createRepairs([1, 2, 3], [clock(1, 1, 2, 2)]),
     ],
     [
       "a version has concurrent ancestors",
@@ -113,7 +113,7 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
         5: [b],
         6: [clock(3, 3)],
       },
-      [...everywhere([1, 2, 3, 6], [a, b]), [4, b], [5, a]],
+      [...createRepairs([1, 2, 3, 6], [a, b]), [4, b], [5, a]],
     ],
     [
       "two nodes both hold the same two concurrent versions",
@@ -122,7 +122,7 @@ const cases: readonly (readonly [string, Replies, readonly (readonly [number, Ve
     ],
   ];
 
-function textsOf(plan: readonly Repair<VectorClock>[]): string[] {
+function formatRepairs(plan: readonly Repair<VectorClock>[]): string[] {
   return plan.map(({ node, version }) => `${node}: ${JSON.stringify(version)}`).sort();
 }
 
@@ -131,10 +131,12 @@ describe("read repair", () => {
     const single = Object.entries(replies).flatMap(([node, versions]) =>
       versions.length === 0 ? [{ node, versions }] : versions.map((v) => ({ node, versions: [v] })),
     );
-    const texts = textsOf(expected.map(([node, version]) => ({ node: String(node), version })));
+    const texts = formatRepairs(
+      expected.map(([node, version]) => ({ node: String(node), version })),
+    );
     fc.assert(
       fc.property(fc.shuffledSubarray(single, { minLength: single.length }), (shuffled) => {
-        expect(textsOf(repairs(shuffled, compareClocks))).toEqual(texts);
+        expect(formatRepairs(repairs(shuffled, compareClocks))).toEqual(texts);
       }),
       { numRuns: 50 },
     );

@@ -4,11 +4,11 @@ import { expect } from "vitest";
 import type { Context } from "../../../cluster/versioning/codec.ts";
 import type { DvvSet } from "../../../cluster/versioning/dvv-set.ts";
 import type { ConflictPolicy } from "../../../cluster/versioning/policy.ts";
-import { textOf } from "./notation.ts";
+import { decodeVersionText } from "./notation.ts";
 
-const text = new TextEncoder();
+const encoder = new TextEncoder();
 
-export interface Put {
+export interface PutOptions {
   readonly value?: string;
   readonly context?: Context;
   /** The node that coordinates the write. */
@@ -19,9 +19,13 @@ export interface Put {
   readonly nowWallMs?: number;
 }
 
-export function put(policy: ConflictPolicy, stored: DvvSet | undefined, options: Put): DvvSet {
+export function put(
+  policy: ConflictPolicy,
+  stored: DvvSet | undefined,
+  options: PutOptions,
+): DvvSet {
   const result = policy.update(stored, {
-    ...(options.value === undefined ? {} : { value: text.encode(options.value) }),
+    ...(options.value === undefined ? {} : { value: encoder.encode(options.value) }),
     ...(options.context === undefined ? {} : { context: options.context }),
     request: { client: options.client ?? 1, number: options.number },
     actor: { node: options.by, epoch: 1 },
@@ -32,6 +36,6 @@ export function put(policy: ConflictPolicy, stored: DvvSet | undefined, options:
   return result.set;
 }
 
-export function textsOf(policy: ConflictPolicy, set: DvvSet): string[] {
-  return policy.read(set).siblings.map(textOf).sort();
+export function readSiblingTexts(policy: ConflictPolicy, set: DvvSet): string[] {
+  return policy.read(set).siblings.map(decodeVersionText).sort();
 }

@@ -12,8 +12,8 @@ export function fuzzMessages<M>(
 ): void {
   fuzz({
     samples: messages.map((message) => encode(message).slice()),
-    refusals: [refusal],
-    takes(input) {
+    rejectionCodes: [refusal],
+    accepts(input) {
       const isSame = Buffer.compare(encode(decode(input)), input) === 0;
       assert(isSame, "the accepted input re-encodes to different bytes");
       return true;

@@ -14,16 +14,17 @@ import { OWN_ENGINES } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 /** Cases that take seconds. For the native stores, which do not change, they run only nightly. */
-const LONG = new RegExp(
+const SLOW_CASES = new RegExp(
   "^(crash|power|randomized|maintenance|stats|reopen|snapshots|limits: a value|" +
     "scans: (a large|bounds|from|among)|batches: 20,000)",
 );
 /** Cases that our own engines run only nightly, because other cases cover the same behaviour. */
-const LESSER = /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)/;
-const OURS: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
+const REDUNDANT_CASES =
+  /^(crash|power|randomized).*(one client|not grouped)|^crash.* at (memory|sync)/;
+const OWN_ENGINE_NAMES: readonly string[] = OWN_ENGINES.map((engine) => engine.name);
 
 /** Returns the error message if the engine's package is not installed, or else undefined. */
-async function unavailable(name: string, dir: string): Promise<string | undefined> {
+async function findUnavailableReason(name: string, dir: string): Promise<string | undefined> {
   try {
     await (await openEngine(name, { dir })).close();
     return undefined;
@@ -33,11 +34,11 @@ async function unavailable(name: string, dir: string): Promise<string | undefine
   }
 }
 
-function reasonsNotToRun(module: EngineModule, tempDir: string): string[] {
+function listSkipReasons(module: EngineModule, tempDir: string): string[] {
   const options = { fileSystem: nodeFileSystem, tempDir, specifier: module.name };
   const reasons = new Set<string>();
-  for (const one of conformanceCases()) {
-    const reason = findSkipReason(one, module.supports, options);
+  for (const testCase of conformanceCases()) {
+    const reason = findSkipReason(testCase, module.supports, options);
     if (reason !== undefined) reasons.add(reason);
   }
   return [...reasons].sort();
@@ -47,34 +48,41 @@ function reasonsNotToRun(module: EngineModule, tempDir: string): string[] {
  * Defines the conformance tests for an engine. `expectedSkipReasons` lists every reason for which a
  * case does not apply to it, so the tests fail if its manifest drops a capability.
  */
-export async function engineTests(name: string, lacks: readonly string[]): Promise<void> {
+export async function defineConformanceTests(
+  name: string,
+  expectedSkipReasons: readonly string[],
+): Promise<void> {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), `ringbench-${name}-`));
   afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
   const module = await loadEngine(name);
 
   test(`${name}: cases are skipped only for the expected reasons`, () => {
-    expect(reasonsNotToRun(module, root)).toEqual([...lacks].sort());
+    expect(listSkipReasons(module, root)).toEqual([...expectedSkipReasons].sort());
   });
 
-  const why = await unavailable(name, path.join(root, "probe"));
-  if (why !== undefined) {
-    process.stdout.write(`skipping the conformance tests of ${name}: ${why}\n`);
+  const unavailableReason = await findUnavailableReason(name, path.join(root, "probe"));
+  if (unavailableReason !== undefined) {
+    process.stdout.write(`skipping the conformance tests of ${name}: ${unavailableReason}\n`);
     test(`${name}: a missing package is reported in one line`, () => {
-      expect(why).not.toContain("\n");
+      expect(unavailableReason).not.toContain("\n");
     });
     return;
   }
   describe(`conformance of ${name}`, () => {
-    for (const one of conformanceCases()) {
+    for (const testCase of conformanceCases()) {
       const options = {
         fileSystem: nodeFileSystem,
         tempDir: path.join(root, "cases"),
         specifier: name,
       };
-      if (findSkipReason(one, module.supports, options) !== undefined) continue;
-      if (!isNightly && (OURS.includes(name) ? LESSER : LONG).test(one.name)) continue;
-      test(one.name, async () => {
-        const result = await runConformanceCase(one, module, options);
+      if (findSkipReason(testCase, module.supports, options) !== undefined) continue;
+      if (
+        !isNightly &&
+        (OWN_ENGINE_NAMES.includes(name) ? REDUNDANT_CASES : SLOW_CASES).test(testCase.name)
+      )
+        continue;
+      test(testCase.name, async () => {
+        const result = await runConformanceCase(testCase, module, options);
         // The only allowed late skip: the suite cannot observe a native store's file I/O.
         if (result.outcome === "not-applicable") {
           expect(module.supports.verify).toBe(false);

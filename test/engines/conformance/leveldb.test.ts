@@ -1,6 +1,6 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("leveldb", [
+await defineConformanceTests("leveldb", [
   "supports.durability does not include memory",
   "supports.verifiesReads is false",
   "supports.verify is false",

@@ -1,3 +1,3 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("memory", []);
+await defineConformanceTests("memory", []);

@@ -25,7 +25,7 @@ import { claimFolder } from "../../../engines/storage/folder.ts";
 import { OwnedEngine } from "../../../engines/threads/owner.ts";
 import type { Bug } from "./bugs.ts";
 import { ModelLog, type Operation } from "./model-log.ts";
-import { OneChunk, selectRecords, startsInGap } from "./model-scan.ts";
+import { hasLeadingDeletedPage, SingleRecordChunk, selectRecords } from "./model-scan.ts";
 
 const LOG_NAME = "writes.log";
 const EMPTY = new Uint8Array(0);
@@ -47,11 +47,11 @@ export class ModelEngine implements Engine {
   #closed = false;
   #owned: OwnedEngine | undefined;
   #sharedPosition = 0;
-  #turnWrites = 0;
+  #writesThisTick = 0;
   /** Keys that were deleted since the store was opened, and not put again. */
   readonly #deleted = new Model();
   #userBytesWritten = 0;
-  #lastEvent = 0;
+  #lastEventId = 0;
 
   constructor(module: EngineModule, options: EngineOptions, bug: Bug) {
     const settings = bug === "unknown settings are ignored" ? {} : options.settings;
@@ -76,8 +76,8 @@ export class ModelEngine implements Engine {
     if (bug !== "the folder is not synced") fileSystem.syncDirSync(dir);
     this.#log = new ModelLog(file, this.durability, bug);
     this.#log.replay((key, value) => {
-      if (value === undefined) this.#state.delete(this.#stored(key));
-      else this.#state.put(this.#stored(key), value);
+      if (value === undefined) this.#state.delete(this.#toStoredKey(key));
+      else this.#state.put(this.#toStoredKey(key), value);
     });
   }
 
@@ -86,20 +86,20 @@ export class ModelEngine implements Engine {
   }
 
   get(key: Uint8Array, snapshot?: Snapshot): Uint8Array | undefined {
-    this.#admit(key);
+    this.#checkRecord(key);
     if (this.#bug === "the empty key reads as absent" && key.length === 0) return undefined;
     const state = (snapshot as ModelSnapshot | undefined)?.state ?? this.#state;
-    const value = state.get(this.#stored(key));
+    const value = state.get(this.#toStoredKey(key));
     if (this.#bug === "an empty value reads as absent" && value?.length === 0) return undefined;
     return this.#bug === "get returns an internal buffer" ? value : value?.slice();
   }
 
   put(key: Uint8Array, value: Uint8Array): void | Promise<void> {
-    this.#admit(key, value);
+    this.#checkRecord(key, value);
     if (this.#bug === "only one write per tick is kept") {
-      if (this.#turnWrites++ > 0) return;
+      if (this.#writesThisTick++ > 0) return;
       queueMicrotask(() => {
-        this.#turnWrites = 0;
+        this.#writesThisTick = 0;
       });
     }
     if (this.#bug === "the caller's buffers are read late") {
@@ -113,16 +113,16 @@ export class ModelEngine implements Engine {
   }
 
   delete(key: Uint8Array): void {
-    this.#admit(key);
+    this.#checkRecord(key);
     this.#write([[key, undefined]]);
   }
 
   batch(batch: Batch): void {
-    this.#admitOpen();
+    this.#checkOpen();
     const operations: Operation[] = [];
     const atomic = this.#bug !== "a rejected batch is partly applied";
     batch.forEach((key, value) => {
-      this.#admit(key, value);
+      this.#checkRecord(key, value);
       if (!atomic) this.#write([[key.slice(), value?.slice()]]);
       operations.push([key.slice(), value?.slice()]);
     });
@@ -133,40 +133,41 @@ export class ModelEngine implements Engine {
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: Snapshot): (Uint8Array | undefined)[] {
-    this.#admitOpen();
+    this.#checkOpen();
     return keys.map((key) => this.get(key, snapshot));
   }
 
   scan(options: ScanOptions = {}): Cursor {
-    this.#admitOpen();
-    const own: Record<string, unknown> = { ...options };
+    this.#checkOpen();
+    const copiedOptions: Record<string, unknown> = { ...options };
     for (const side of ["gt", "gte", "lt", "lte"]) {
-      const bound = own[side] as Uint8Array | undefined;
-      if (bound !== undefined) own[side] = bound.slice();
+      const bound = copiedOptions[side] as Uint8Array | undefined;
+      if (bound !== undefined) copiedOptions[side] = bound.slice();
     }
     const state = (options.snapshot as ModelSnapshot | undefined)?.state ?? this.#state;
     const isLive = options.snapshot === undefined;
     const copy = state.copy();
-    const isInGap = this.#bug === "a page of deleted keys ends the scan" && isLive;
-    if (isInGap && startsInGap(copy, this.#deleted, own)) own.limit = 0;
-    let records = isLive ? undefined : selectRecords(this.#bug, copy, own);
+    const stopsAtDeletedPage = this.#bug === "a page of deleted keys ends the scan" && isLive;
+    if (stopsAtDeletedPage && hasLeadingDeletedPage(copy, this.#deleted, copiedOptions))
+      copiedOptions.limit = 0;
+    let records = isLive ? undefined : selectRecords(this.#bug, copy, copiedOptions);
     if (this.#bug !== "cursor takes its view at the first read") {
-      records ??= selectRecords(this.#bug, copy, own);
+      records ??= selectRecords(this.#bug, copy, copiedOptions);
     }
     let at = 0;
     this.#sharedPosition = 0;
     return {
       next: () => {
-        this.#admitOpen();
+        this.#checkOpen();
         if (this.#bug === "cursor sees later writes" && isLive) {
-          records = selectRecords(this.#bug, this.#state, own);
+          records = selectRecords(this.#bug, this.#state, copiedOptions);
         }
-        records ??= selectRecords(this.#bug, this.#state, own);
+        records ??= selectRecords(this.#bug, this.#state, copiedOptions);
         if (this.#bug === "cursors share their position") at = this.#sharedPosition++;
         const record = records[at++];
         if (record === undefined) return undefined;
         const hasValue = options.keysOnly !== true || this.#bug === "keysOnly returns values";
-        return new OneChunk(record.key.slice(), hasValue ? record.value.slice() : EMPTY);
+        return new SingleRecordChunk(record.key.slice(), hasValue ? record.value.slice() : EMPTY);
       },
       close: () => {
         records = [];
@@ -175,13 +176,13 @@ export class ModelEngine implements Engine {
   }
 
   snapshot(): ModelSnapshot {
-    this.#admitOpen();
+    this.#checkOpen();
     const isLive = this.#bug === "snapshot sees later writes";
     return { state: isLive ? this.#state : this.#state.copy(), close: () => {} };
   }
 
   flush(): void {
-    this.#admitOpen();
+    this.#checkOpen();
     this.#emit("begin");
     this.#log.flush();
     if (this.#bug !== "an event never ends") this.#emit("end");
@@ -194,7 +195,7 @@ export class ModelEngine implements Engine {
   }
 
   async compact(): Promise<void> {
-    this.#admitOpen();
+    this.#checkOpen();
     if (this.#bug === "compact drops a key") {
       const [first] = this.#state.records;
       if (first !== undefined) this.#state.delete(first.key);
@@ -203,7 +204,7 @@ export class ModelEngine implements Engine {
   }
 
   async verify() {
-    this.#admitOpen();
+    this.#checkOpen();
     const problem = { file: this.#log.file.path, offset: 0, message: "a false problem" };
     return {
       filesChecked: 1,
@@ -214,7 +215,7 @@ export class ModelEngine implements Engine {
   }
 
   async checkpoint(dir: string): Promise<void> {
-    this.#admitOpen();
+    this.#checkOpen();
     const copy = new ModelEngine(this.#module, { ...this.#options, dir }, "none");
     for (const { key, value } of this.#state.records) copy.put(key, value);
     await copy.close();
@@ -243,18 +244,18 @@ export class ModelEngine implements Engine {
   }
 
   #emit(phase: EngineEvent["phase"]): void {
-    if (phase === "begin") this.#lastEvent++;
-    this.#options.onEvent({ kind: "flush", phase, id: this.#lastEvent });
+    if (phase === "begin") this.#lastEventId++;
+    this.#options.onEvent({ kind: "flush", phase, id: this.#lastEventId });
   }
 
-  #admitOpen(): void {
+  #checkOpen(): void {
     if (this.#closed && this.#bug !== "calls succeed after close") {
       throw new EngineError("ENGINE_CLOSED", "closed");
     }
   }
 
-  #admit(key: Uint8Array, value: Uint8Array = EMPTY): void {
-    this.#admitOpen();
+  #checkRecord(key: Uint8Array, value: Uint8Array = EMPTY): void {
+    this.#checkOpen();
     const isLongKey = key.length > KEY_BYTES_MAX && this.#bug !== "oversized keys are truncated";
     if (isLongKey || value.length > VALUE_BYTES_MIN_SUPPORTED) {
       throw new EngineError("ENGINE_LIMIT", "too long");
@@ -262,7 +263,7 @@ export class ModelEngine implements Engine {
   }
 
   /** Returns the key in the form in which it is stored. */
-  #stored(key: Uint8Array): Uint8Array {
+  #toStoredKey(key: Uint8Array): Uint8Array {
     if (this.#bug === "oversized keys are truncated") return key.slice(0, KEY_BYTES_MAX);
     if (this.#bug !== "keys are stored as UTF-8 strings") return key;
     return new TextEncoder().encode(new TextDecoder().decode(key));
@@ -270,7 +271,7 @@ export class ModelEngine implements Engine {
 
   #write(operations: readonly Operation[]): void {
     for (const [key, value] of operations) {
-      this.#apply(this.#stored(key), value);
+      this.#apply(this.#toStoredKey(key), value);
       this.#userBytesWritten += key.length + (value?.length ?? 0);
     }
     if (this.#owned !== undefined && this.#bug === "writes to a shared store are not logged")

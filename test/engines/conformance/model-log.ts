@@ -7,22 +7,22 @@ import type { Bug } from "./bugs.ts";
 
 export type Operation = readonly [key: Uint8Array, value: Uint8Array | undefined];
 
-const DELETED = 0xffff_ffff;
+const TOMBSTONE_LENGTH = 0xffff_ffff;
 
 /** The record header: a 4-byte length and a 4-byte checksum. */
-const HEAD_BYTES = 8;
+const HEADER_BYTES = 8;
 
 /** Encodes one log record: the header, then the two lengths, key and value of each operation. */
 function encodeRecord(operations: readonly Operation[]): Uint8Array {
-  let length = HEAD_BYTES;
+  let length = HEADER_BYTES;
   for (const [key, value] of operations) length += 8 + key.length + (value?.length ?? 0);
   const out = new Uint8Array(length);
   const view = new DataView(out.buffer);
-  view.setUint32(0, length - HEAD_BYTES);
-  let at = HEAD_BYTES;
+  view.setUint32(0, length - HEADER_BYTES);
+  let at = HEADER_BYTES;
   for (const [key, value] of operations) {
     view.setUint32(at, key.length);
-    view.setUint32(at + 4, value === undefined ? DELETED : value.length);
+    view.setUint32(at + 4, value === undefined ? TOMBSTONE_LENGTH : value.length);
     out.set(key, at + 8);
     at += 8 + key.length;
     if (value !== undefined) {
@@ -30,7 +30,7 @@ function encodeRecord(operations: readonly Operation[]): Uint8Array {
       at += value.length;
     }
   }
-  view.setUint32(4, crc32(out.subarray(HEAD_BYTES)));
+  view.setUint32(4, crc32(out.subarray(HEADER_BYTES)));
   return out;
 }
 
@@ -40,22 +40,22 @@ function encodeRecord(operations: readonly Operation[]): Uint8Array {
  */
 function decodeRecords(
   bytes: Uint8Array,
-  checks: boolean,
+  verifiesChecksums: boolean,
   visit: (key: Uint8Array, value: Uint8Array | undefined) => void,
 ): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let start = 0;
-  while (start + HEAD_BYTES <= bytes.length) {
-    const end = start + HEAD_BYTES + view.getUint32(start);
+  while (start + HEADER_BYTES <= bytes.length) {
+    const end = start + HEADER_BYTES + view.getUint32(start);
     if (end > bytes.length) break;
-    const checksum = crc32(bytes.subarray(start + HEAD_BYTES, end));
-    if (checks && checksum !== view.getUint32(start + 4)) break;
-    for (let at = start + HEAD_BYTES; at < end; ) {
+    const checksum = crc32(bytes.subarray(start + HEADER_BYTES, end));
+    if (verifiesChecksums && checksum !== view.getUint32(start + 4)) break;
+    for (let at = start + HEADER_BYTES; at < end; ) {
       const keyEnd = at + 8 + view.getUint32(at);
       const valueLength = view.getUint32(at + 4);
       const key = bytes.slice(at + 8, keyEnd);
-      at = keyEnd + (valueLength === DELETED ? 0 : valueLength);
-      visit(key, valueLength === DELETED ? undefined : bytes.slice(keyEnd, at));
+      at = keyEnd + (valueLength === TOMBSTONE_LENGTH ? 0 : valueLength);
+      visit(key, valueLength === TOMBSTONE_LENGTH ? undefined : bytes.slice(keyEnd, at));
     }
     start = end;
   }
@@ -81,29 +81,29 @@ export class ModelLog {
   replay(visit: (key: Uint8Array, value: Uint8Array | undefined) => void): void {
     const bytes = new Uint8Array(this.file.sizeSync());
     this.file.readSync(bytes, 0, bytes.length, 0);
-    const checks = this.#bug !== "corrupted data is returned";
-    this.sizeBytes = decodeRecords(bytes, checks, visit);
+    const verifiesChecksums = this.#bug !== "corrupted data is returned";
+    this.sizeBytes = decodeRecords(bytes, verifiesChecksums, visit);
     if (this.sizeBytes < bytes.length) this.file.truncateSync(this.sizeBytes);
   }
 
   /** Logs the operations as one record. `keyCount` is the number of keys in the store. */
-  write(operations: readonly Operation[], records: number): void {
+  write(operations: readonly Operation[], keyCount: number): void {
     const isTorn = this.#bug === "batch is torn at reopen" && operations.length > 1;
     const record = encodeRecord(isTorn ? operations.slice(1) : operations);
     if (this.#bug === "deletes are lost at reopen" && operations[0]?.[1] === undefined) return;
-    const isHeld =
+    const isBuffered =
       this.#bug === "writes are acknowledged too early" ||
       this.#bug === "last write is lost at reopen";
-    if (!isHeld) {
+    if (!isBuffered) {
       // Delays some writes, so that a crash leaves a hole in the sequence of writes.
-      if (this.#bug === "writes are logged out of order" && records % 7 === 3)
+      if (this.#bug === "writes are logged out of order" && keyCount % 7 === 3)
         this.#pending.push(record);
       else this.#append(record);
       return;
     }
     this.#pending.push(record);
-    const most = this.#bug === "last write is lost at reopen" ? 1 : 8;
-    while (this.#pending.length > most) this.#append(this.#pending.shift()!);
+    const pendingMax = this.#bug === "last write is lost at reopen" ? 1 : 8;
+    while (this.#pending.length > pendingMax) this.#append(this.#pending.shift()!);
   }
 
   flush(): void {

@@ -13,7 +13,7 @@ import { ModelEngine } from "./model-engine.ts";
 import { ModelReader } from "./model-reader.ts";
 
 /** Returns the module of the variant with the given bug; "none" is the correct engine. */
-export function modelModule(bug: Bug): EngineModule {
+export function createModelModule(bug: Bug): EngineModule {
   const module: EngineModule = {
     name: "model",
     description: "a sorted array and a log with one record per write",
@@ -44,4 +44,4 @@ export function modelModule(bug: Bug): EngineModule {
 }
 
 /** The module for child processes, which select the bug through an environment variable. */
-export const engine = modelModule((process.env.RINGBENCH_TEST_BUG ?? "none") as Bug);
+export const engine = createModelModule((process.env.RINGBENCH_TEST_BUG ?? "none") as Bug);

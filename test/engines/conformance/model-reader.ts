@@ -20,17 +20,17 @@ export class ModelReader extends FollowingReader<never> {
 
   override async get(key: Uint8Array, snapshot?: Snapshot): Promise<Uint8Array | undefined> {
     try {
-      const isNow = this.#bug === "a reader thread ignores snapshots";
-      const value = await super.get(key, isNow ? undefined : snapshot);
+      const ignoresSnapshot = this.#bug === "a reader thread ignores snapshots";
+      const value = await super.get(key, ignoresSnapshot ? undefined : snapshot);
       const seen = this.#seen.get(String(key)) ?? [value];
       this.#seen.set(String(key), [seen[0], value]);
       if (this.#bug === "a reader thread caches its first read") return seen[0];
-      const isBack =
+      const returnsOldValue =
         this.#bug === "a reader thread sees old values again" && ++this.#gets % 5 === 0;
-      return isBack ? seen[0] : value;
+      return returnsOldValue ? seen[0] : value;
     } catch (error) {
-      const isHidden = this.#bug === "a reader thread reads a closed store";
-      if (isHidden && error instanceof EngineError) return undefined;
+      const hidesError = this.#bug === "a reader thread reads a closed store";
+      if (hidesError && error instanceof EngineError) return undefined;
       throw error;
     }
   }

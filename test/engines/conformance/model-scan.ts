@@ -28,12 +28,13 @@ export function selectRecords(bug: Bug, state: Model, options: ScanOptions): Mod
   }
   const records = state.scan(changed);
   if (bug !== "bytes are compared as signed") return records;
-  const sign = (key: Uint8Array) => (((key[0] ?? 0) << 24) >> 24) * (reverse === true ? -1 : 1);
-  return records.sort((a, b) => sign(a.key) - sign(b.key));
+  const getSortKey = (key: Uint8Array) =>
+    (((key[0] ?? 0) << 24) >> 24) * (reverse === true ? -1 : 1);
+  return records.sort((a, b) => getSortKey(a.key) - getSortKey(b.key));
 }
 
 /** Whether a full page of deleted keys comes before the first live key of the scan. */
-export function startsInGap(live: Model, deleted: Model, options: ScanOptions): boolean {
+export function hasLeadingDeletedPage(live: Model, deleted: Model, options: ScanOptions): boolean {
   const [first] = live.scan({ ...options, limit: 1 });
   if (first === undefined) return false;
   const side = options.reverse === true ? { gt: first.key } : { lt: first.key };
@@ -41,7 +42,7 @@ export function startsInGap(live: Model, deleted: Model, options: ScanOptions): 
 }
 
 /** A chunk of one record. */
-export class OneChunk implements ScanChunk {
+export class SingleRecordChunk implements ScanChunk {
   readonly #key: Uint8Array;
   readonly #value: Uint8Array;
   readonly count = 1;

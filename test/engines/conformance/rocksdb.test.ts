@@ -1,6 +1,6 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("rocksdb", [
+await defineConformanceTests("rocksdb", [
   "supports.durability does not include memory",
   "supports.verify is false",
   "supports.checkpoint is false",

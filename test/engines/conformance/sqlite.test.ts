@@ -1,6 +1,6 @@
-import { engineTests } from "./engine-tests.ts";
+import { defineConformanceTests } from "./engine-tests.ts";
 
-await engineTests("sqlite", [
+await defineConformanceTests("sqlite", [
   "supports.durability does not include memory",
   "supports.verify is false",
   "supports.verifiesReads is false",

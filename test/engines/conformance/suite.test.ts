@@ -15,9 +15,9 @@ import {
 import { nullModule } from "../../../engines/null/null.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { plantedEngine } from "../../support/planted-engine.ts";
+import { writeEngineWithBug } from "../../support/planted-engine.ts";
 import { BUGS, type Bug } from "./bugs.ts";
-import { modelModule } from "./model-module.ts";
+import { createModelModule } from "./model-module.ts";
 
 const SPECIFIER = fileURLToPath(new URL("./model-module.ts", import.meta.url));
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -30,7 +30,7 @@ afterAll(() => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-function options(name: string) {
+function createOptions(name: string) {
   return {
     fileSystem: nodeFileSystem,
     tempDir: path.join(root, name.replaceAll(/\W+/g, "-")),
@@ -39,7 +39,7 @@ function options(name: string) {
 }
 
 test("each case has a unique name that starts with its topic, and a known rule", () => {
-  const names = conformanceCases().map((one) => one.name);
+  const names = conformanceCases().map((testCase) => testCase.name);
   expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(name).toMatch(/^[a-z]+: /);
   for (const { rule } of conformanceCases()) expect(Object.keys(RULES)).toContain(rule);
@@ -47,17 +47,22 @@ test("each case has a unique name that starts with its topic, and a known rule",
 
 test("a correct engine passes every case, and every case applies to it", async () => {
   // The slow cases run only nightly here; the regular run covers them with our own engines.
-  const isDue = ({ name }: { readonly name: string }) => isNightly || !/^(crash|rand)/.test(name);
-  for (const one of conformanceCases().filter(isDue)) {
-    const result = await runConformanceCase(one, modelModule("none"), options("none"));
-    expect(result).toMatchObject({ name: one.name, outcome: "passed" });
+  const shouldRun = ({ name }: { readonly name: string }) =>
+    isNightly || !/^(crash|rand)/.test(name);
+  for (const testCase of conformanceCases().filter(shouldRun)) {
+    const result = await runConformanceCase(
+      testCase,
+      createModelModule("none"),
+      createOptions("none"),
+    );
+    expect(result).toMatchObject({ name: testCase.name, outcome: "passed" });
   }
 });
 
 test("a report lists every case, and counts the cases by outcome", async () => {
   const { results, passed, failed, notApplicable } = await runConformance(
     nullModule,
-    options("null"),
+    createOptions("null"),
   );
   expect(results.map(({ name }) => name)).toEqual(conformanceCases().map(({ name }) => name));
   expect(passed).toBeGreaterThan(0);
@@ -65,39 +70,43 @@ test("a report lists every case, and counts the cases by outcome", async () => {
 });
 
 test("without a specifier, a case that needs a child process is not applicable", async () => {
-  const { specifier: _, ...rest } = options("no specifier");
-  const one = conformanceCases().find(({ name }) => name.startsWith("crash: kill -9 at os"))!;
-  const result = await runConformanceCase(one, modelModule("none"), rest);
+  const { specifier: _, ...rest } = createOptions("no specifier");
+  const testCase = conformanceCases().find(({ name }) => name.startsWith("crash: kill -9 at os"))!;
+  const result = await runConformanceCase(testCase, createModelModule("none"), rest);
   expect(result.outcome).toBe("not-applicable");
 });
 
 test("a case is not applicable if the manifest omits its level or feature", async () => {
-  const honest = modelModule("none");
-  const supports = { ...honest.supports, durability: ["os"] as const, snapshot: false };
-  const module = { ...honest, supports };
+  const correct = createModelModule("none");
+  const supports = { ...correct.supports, durability: ["os"] as const, snapshot: false };
+  const module = { ...correct, supports };
   for (const name of ["crash: kill -9 at sync", "snapshots: several"]) {
-    const one = conformanceCases().find((other) => other.name.startsWith(name))!;
-    const result = await runConformanceCase(one, module, options("reduced"));
-    expect(result).toMatchObject({ name: one.name, outcome: "not-applicable" });
+    const testCase = conformanceCases().find((other) => other.name.startsWith(name))!;
+    const result = await runConformanceCase(testCase, module, createOptions("reduced"));
+    expect(result).toMatchObject({ name: testCase.name, outcome: "not-applicable" });
   }
 });
 
 test("an engine that skips log checksums is caught, even if values have their own", async () => {
-  const specifier = plantedEngine(root, "hashlog", "trusting", {
+  const specifier = writeEngineWithBug(root, "hashlog", "trusting", {
     file: "storage/log-file.ts",
     from: "return verifyRecord(window.buffer, at, length, fileId, offset) ? length : 0;",
     to: "return length;",
   });
-  const one = conformanceCases().at(-1)!;
-  const asked = { ...options("trusting"), specifier };
-  const result = await runConformanceCase(one, await loadEngine(specifier), asked);
+  const testCase = conformanceCases().at(-1)!;
+  const plantedOptions = { ...createOptions("trusting"), specifier };
+  const result = await runConformanceCase(testCase, await loadEngine(specifier), plantedOptions);
   expect(result).toMatchObject({
     name: "damage: corrupted log bytes after a kill are never returned as data",
     outcome: "failed",
     message: expect.stringMatching(/^seed 1, 000001\.log, .*was never put$/),
   });
-  const none = await runConformanceCase(one, nullModule, options("not persistent"));
-  expect(none).toMatchObject({ reason: "supports.persistent is false" });
+  const nullResult = await runConformanceCase(
+    testCase,
+    nullModule,
+    createOptions("not persistent"),
+  );
+  expect(nullResult).toMatchObject({ reason: "supports.persistent is false" });
 });
 
 /** For each bug, the name prefix of the cases of which at least one must fail. */
@@ -167,8 +176,10 @@ describe("a planted bug is caught by the case that targets it", () => {
       process.env.RINGBENCH_TEST_BUG = bug;
       try {
         const outcomes = [];
-        for (const one of cases) {
-          outcomes.push(await runConformanceCase(one, modelModule(bug), options(bug)));
+        for (const testCase of cases) {
+          outcomes.push(
+            await runConformanceCase(testCase, createModelModule(bug), createOptions(bug)),
+          );
         }
         const messages = outcomes.flatMap((result) =>
           result.outcome === "failed" ? result.message : [],

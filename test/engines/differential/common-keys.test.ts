@@ -4,8 +4,8 @@
 // RINGBENCH_DIFFERENTIAL_SEED=seed. This file uses only keys that every engine accepts.
 
 import { test } from "vitest";
-import { compareLists, presentEngines } from "./seeded-lists.ts";
+import { loadInstalledEngines, runDifferentialLists } from "./seeded-lists.ts";
 
 test("every engine returns the same results as the model", async () => {
-  await compareLists(await presentEngines(), 1);
+  await runDifferentialLists(await loadInstalledEngines(), 1);
 });

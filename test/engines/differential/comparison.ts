@@ -9,10 +9,10 @@ import os from "node:os";
 import path from "node:path";
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import type { EngineModule } from "../../../engines/engine.ts";
-import { difference } from "./answer.ts";
 import { EngineSubject } from "./engine-subject.ts";
 import { ModelSubject } from "./model-subject.ts";
 import type { Operation } from "./operation.ts";
+import { describeOutputDifference } from "./output.ts";
 import { describeVariant, drawVariants } from "./variant.ts";
 
 /** A result of an engine that differs from the model's. */
@@ -62,31 +62,31 @@ async function findDivergence(
 ): Promise<Divergence | undefined> {
   const model = new ModelSubject();
   for (const subject of subjects) {
-    const problem = await attempt(() => subject.open());
-    if (problem !== undefined) return diverged(subject, 0, problem);
+    const problem = await captureProblem(() => subject.open());
+    if (problem !== undefined) return createDivergence(subject, 0, problem);
   }
   for (const [index, operation] of operations.entries()) {
     const expected = model.apply(operation);
     for (const subject of subjects) {
-      const problem = await attempt(async () => {
-        const answer = await subject.apply(operation);
-        if (answer !== undefined) return difference(expected, answer);
+      const problem = await captureProblem(async () => {
+        const actual = await subject.apply(operation);
+        if (actual !== undefined) return describeOutputDifference(expected, actual);
         const { name } = subject.module;
         skipped.set(name, (skipped.get(name) ?? 0) + 1);
         return undefined;
       });
-      if (problem !== undefined) return diverged(subject, index, problem);
+      if (problem !== undefined) return createDivergence(subject, index, problem);
     }
   }
   for (const subject of subjects) {
-    const problem = await attempt(() => subject.close());
-    if (problem !== undefined) return diverged(subject, operations.length, problem);
+    const problem = await captureProblem(() => subject.close());
+    if (problem !== undefined) return createDivergence(subject, operations.length, problem);
   }
   return undefined;
 }
 
 /** Returns the problem that the call returns or the error that it throws, if any, as text. */
-async function attempt(call: () => Promise<unknown>): Promise<string | undefined> {
+async function captureProblem(call: () => Promise<unknown>): Promise<string | undefined> {
   try {
     const problem = await call();
     return typeof problem === "string" ? problem : undefined;
@@ -95,6 +95,10 @@ async function attempt(call: () => Promise<unknown>): Promise<string | undefined
   }
 }
 
-function diverged({ module, variant }: EngineSubject, index: number, problem: string): Divergence {
+function createDivergence(
+  { module, variant }: EngineSubject,
+  index: number,
+  problem: string,
+): Divergence {
   return { module, index, problem, variant: describeVariant(variant) };
 }

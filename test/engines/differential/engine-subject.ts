@@ -13,13 +13,13 @@ import type {
 import { completeOptions } from "../../../engines/options.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import type { Answer } from "./answer.ts";
-import { contents, copyOf, type OpenCursor, takeRecords } from "./open-cursor.ts";
+import { cloneBytes, type OpenCursor, readAllRecords, takeRecords } from "./open-cursor.ts";
 import type { Operation, Range, Write } from "./operation.ts";
+import type { OperationOutput } from "./output.ts";
 import type { Variant } from "./variant.ts";
 
 /** Marks a slot of an engine that has no snapshots. Reads from such a slot are skipped. */
-const ABSENT = "unsupported";
+const UNSUPPORTED = "unsupported";
 
 export class EngineSubject {
   readonly module: EngineModule;
@@ -29,9 +29,9 @@ export class EngineSubject {
   #engine: Engine | undefined;
   /** The engine's file system, if the current variant can be killed. */
   #killable: FaultyFileSystem | undefined;
-  #copies = 0;
-  readonly #snapshots = new Map<number, Snapshot | typeof ABSENT>();
-  readonly #cursors = new Map<number, OpenCursor | typeof ABSENT>();
+  #checkpointCount = 0;
+  readonly #snapshots = new Map<number, Snapshot | typeof UNSUPPORTED>();
+  readonly #cursors = new Map<number, OpenCursor | typeof UNSUPPORTED>();
 
   /** `dir` is used only by this subject. There must be at least one variant. */
   constructor(module: EngineModule, dir: string, variants: readonly Variant[]) {
@@ -52,7 +52,7 @@ export class EngineSubject {
   }
 
   /** Returns the result, or undefined if the engine's manifest does not support the operation. */
-  async apply(operation: Operation): Promise<Answer | undefined> {
+  async apply(operation: Operation): Promise<OperationOutput | undefined> {
     const engine = this.#engine!;
     switch (operation.kind) {
       case "write":
@@ -71,7 +71,10 @@ export class EngineSubject {
         return [];
       case "openSnapshot":
         await this.#closeSnapshot(operation.slot);
-        this.#snapshots.set(operation.slot, engine.supports.snapshot ? engine.snapshot() : ABSENT);
+        this.#snapshots.set(
+          operation.slot,
+          engine.supports.snapshot ? engine.snapshot() : UNSUPPORTED,
+        );
         return engine.supports.snapshot ? [] : undefined;
       case "closeSnapshot":
         await this.#closeSnapshot(operation.slot);
@@ -101,61 +104,61 @@ export class EngineSubject {
     how: "get" | "getMany",
     keys: readonly Uint8Array[],
     slot: number | undefined,
-  ): Promise<Answer | undefined> {
-    const snapshot = this.#asOf(slot);
-    if (snapshot === ABSENT) return undefined;
+  ): Promise<OperationOutput | undefined> {
+    const snapshot = this.#getSnapshot(slot);
+    if (snapshot === UNSUPPORTED) return undefined;
     const engine = this.#engine!;
     const values =
       how === "getMany"
         ? await engine.getMany(keys, snapshot)
         : [await engine.get(keys[0]!, snapshot)];
-    const answer = values.map((value) => value && copyOf(value));
+    const output = values.map((value) => value && cloneBytes(value));
     // The caller owns the returned buffers, so overwriting them must not affect the engine.
     for (const value of values) value?.fill(0xee);
-    return answer;
+    return output;
   }
 
-  async #scan(range: Range, slot: number | undefined): Promise<Answer | undefined> {
-    const snapshot = this.#asOf(slot);
-    if (snapshot === ABSENT) return undefined;
+  async #scan(range: Range, slot: number | undefined): Promise<OperationOutput | undefined> {
+    const snapshot = this.#getSnapshot(slot);
+    if (snapshot === UNSUPPORTED) return undefined;
     const opened = {
-      cursor: this.#begin(range, snapshot),
+      cursor: this.#startScan(range, snapshot),
       snapshot: slot,
       chunk: undefined,
       at: 0,
     };
-    const answer = await takeRecords(opened, Number.POSITIVE_INFINITY);
+    const output = await takeRecords(opened, Number.POSITIVE_INFINITY);
     await opened.cursor.close();
-    return answer;
+    return output;
   }
 
   async #openCursor(
     slot: number,
     range: Range,
-    from: number | undefined,
-  ): Promise<Answer | undefined> {
+    snapshotSlot: number | undefined,
+  ): Promise<OperationOutput | undefined> {
     await this.#closeCursor(slot);
-    const snapshot = this.#asOf(from);
-    if (snapshot === ABSENT) {
-      this.#cursors.set(slot, ABSENT);
+    const snapshot = this.#getSnapshot(snapshotSlot);
+    if (snapshot === UNSUPPORTED) {
+      this.#cursors.set(slot, UNSUPPORTED);
       return undefined;
     }
-    const cursor = this.#begin(range, snapshot);
-    this.#cursors.set(slot, { cursor, snapshot: from, chunk: undefined, at: 0 });
+    const cursor = this.#startScan(range, snapshot);
+    this.#cursors.set(slot, { cursor, snapshot: snapshotSlot, chunk: undefined, at: 0 });
     return [];
   }
 
-  async #take(slot: number, records: number): Promise<Answer | undefined> {
+  async #take(slot: number, records: number): Promise<OperationOutput | undefined> {
     const opened = this.#cursors.get(slot);
-    if (opened === ABSENT) return undefined;
+    if (opened === UNSUPPORTED) return undefined;
     return opened === undefined ? [] : takeRecords(opened, records);
   }
 
-  #begin(range: Range, snapshot: Snapshot | undefined): Cursor {
+  #startScan(range: Range, snapshot: Snapshot | undefined): Cursor {
     return this.#engine!.scan(snapshot === undefined ? range : { ...range, snapshot });
   }
 
-  async #compact(during: readonly Write[]): Promise<Answer | undefined> {
+  async #compact(during: readonly Write[]): Promise<OperationOutput | undefined> {
     const engine = this.#engine!;
     // The writes are applied even without compaction, so that all engines keep the same state.
     const compacting = engine.supports.compact ? engine.compact() : undefined;
@@ -166,9 +169,9 @@ export class EngineSubject {
   /**
    * Returns the contents of the checkpoint, then modifies it, which must not affect the original.
    */
-  async #checkpoint(during: readonly Write[]): Promise<Answer | undefined> {
+  async #checkpoint(during: readonly Write[]): Promise<OperationOutput | undefined> {
     const engine = this.#engine!;
-    const dir = path.join(this.#dir, `copy${this.#copies++}`);
+    const dir = path.join(this.#dir, `copy${this.#checkpointCount++}`);
     const copying = engine.supports.checkpoint ? engine.checkpoint(dir) : undefined;
     await Promise.all([copying, write(engine, "single", during)]);
     if (copying === undefined) return undefined;
@@ -178,20 +181,20 @@ export class EngineSubject {
       completeOptions({ dir, fileSystem, errorIfMissing: true, ...options }),
     );
     try {
-      const answer = await contents(copy);
-      for (const key of [answer[0], answer.at(-2)]) {
+      const output = await readAllRecords(copy);
+      for (const key of [output[0], output.at(-2)]) {
         if (key === undefined) continue;
         await copy.put(key, key);
         await copy.delete(key);
       }
       if (copy.supports.compact) await copy.compact();
-      return answer;
+      return output;
     } finally {
       await copy.close();
     }
   }
 
-  async #verify(): Promise<Answer | undefined> {
+  async #verify(): Promise<OperationOutput | undefined> {
     if (!this.#engine!.supports.verify) return undefined;
     const { problems } = await this.#engine!.verify();
     return problems.map(({ file, offset, message }) =>
@@ -199,7 +202,10 @@ export class EngineSubject {
     );
   }
 
-  async #reopen(how: "close" | "closeEngineOnly" | "kill", variant: number): Promise<Answer> {
+  async #reopen(
+    how: "close" | "closeEngineOnly" | "kill",
+    variant: number,
+  ): Promise<OperationOutput> {
     if (how === "kill" && this.#killable !== undefined) await this.#kill(this.#killable);
     else {
       if (how !== "closeEngineOnly") await this.#closeSlots();
@@ -209,7 +215,7 @@ export class EngineSubject {
     this.#snapshots.clear();
     this.variant = this.#variants[variant % this.#variants.length]!;
     await this.open();
-    return contents(this.#engine!);
+    return readAllRecords(this.#engine!);
   }
 
   /**
@@ -218,7 +224,7 @@ export class EngineSubject {
   async #kill(fileSystem: FaultyFileSystem): Promise<void> {
     if (this.variant.durability === "memory") await this.#engine!.flush();
     fileSystem.crashed = true;
-    fileSystem.bury();
+    fileSystem.simulateExit();
     this.#engine = undefined;
   }
 
@@ -230,20 +236,20 @@ export class EngineSubject {
   async #closeCursor(slot: number): Promise<void> {
     const opened = this.#cursors.get(slot);
     this.#cursors.delete(slot);
-    if (opened !== undefined && opened !== ABSENT) await opened.cursor.close();
+    if (opened !== undefined && opened !== UNSUPPORTED) await opened.cursor.close();
   }
 
   /** Closes the cursors that read from the snapshot first, as the model does. */
   async #closeSnapshot(slot: number): Promise<void> {
-    for (const [at, opened] of [...this.#cursors]) {
-      if (opened !== ABSENT && opened.snapshot === slot) await this.#closeCursor(at);
+    for (const [cursorSlot, opened] of [...this.#cursors]) {
+      if (opened !== UNSUPPORTED && opened.snapshot === slot) await this.#closeCursor(cursorSlot);
     }
     const snapshot = this.#snapshots.get(slot);
     this.#snapshots.delete(slot);
-    if (snapshot !== undefined && snapshot !== ABSENT) snapshot.close();
+    if (snapshot !== undefined && snapshot !== UNSUPPORTED) snapshot.close();
   }
 
-  #asOf(slot: number | undefined): Snapshot | typeof ABSENT | undefined {
+  #getSnapshot(slot: number | undefined): Snapshot | typeof UNSUPPORTED | undefined {
     return slot === undefined ? undefined : this.#snapshots.get(slot);
   }
 }

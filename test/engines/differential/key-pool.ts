@@ -10,7 +10,7 @@ export interface KeyLimits {
 }
 
 /** Bytes at which sort orders and text encodings tend to differ. */
-const AWKWARD_BYTES = [0, 1, 0x2f, 0x61, 0x62, 0x7f, 0x80, 0xc3, 0xfe, 0xff];
+const EDGE_CASE_BYTES = [0, 1, 0x2f, 0x61, 0x62, 0x7f, 0x80, 0xc3, 0xfe, 0xff];
 const LONG_KEY_BYTES_MAX = 5000;
 const PREFIXES = ["user", "user:", "user:profile:", "\u00ff\u00ff"].map((text) =>
   Uint8Array.from(Buffer.from(text, "latin1")),
@@ -24,7 +24,7 @@ export class KeyPool {
   constructor(random: CaseRandom, limits: KeyLimits, count: number) {
     this.#random = random;
     this.#limits = limits;
-    for (let i = 0; i < count; i++) this.#keys.push(this.#fit(this.#newKey(i)));
+    for (let i = 0; i < count; i++) this.#keys.push(this.#fitToLimits(this.#createKey(i)));
   }
 
   /** Picks a key from the pool. Cubing a uniform draw makes the first keys more likely. */
@@ -34,13 +34,13 @@ export class KeyPool {
   }
 
   /** Picks a pool key, or a neighbour: one byte longer or shorter, or with one bit flipped. */
-  near(): Uint8Array {
+  pickNearby(): Uint8Array {
     const key = this.pick();
-    const near = this.#random.below(8);
-    if (near === 0) return this.#fit(concat(key, [0]));
-    if (near === 1) return this.#fit(concat(key, [0xff]));
-    if (near === 2) return this.#fit(key.subarray(0, -1));
-    if (near === 3 && key.length > 0) {
+    const choice = this.#random.below(8);
+    if (choice === 0) return this.#fitToLimits(concat(key, [0]));
+    if (choice === 1) return this.#fitToLimits(concat(key, [0xff]));
+    if (choice === 2) return this.#fitToLimits(key.subarray(0, -1));
+    if (choice === 3 && key.length > 0) {
       const flipped = key.slice();
       flipped[this.#random.below(key.length)]! ^= 1 << this.#random.below(8);
       return flipped;
@@ -48,10 +48,10 @@ export class KeyPool {
     return key;
   }
 
-  #newKey(i: number): Uint8Array {
+  #createKey(i: number): Uint8Array {
     const random = this.#random;
     const shape = random.below(100);
-    if (shape < 25) return this.#awkward(random.below(4));
+    if (shape < 25) return this.#createEdgeCaseKey(random.below(4));
     if (shape < 60) {
       const digits = String(random.below(1_000_000)).padStart(8, "0");
       return concat(random.pick(PREFIXES), Buffer.from(digits, "latin1"));
@@ -62,14 +62,14 @@ export class KeyPool {
     return random.below(2) === 0 ? concat(long, [i & 0xff]) : concat([i & 0xff], long);
   }
 
-  #awkward(length: number): Uint8Array {
+  #createEdgeCaseKey(length: number): Uint8Array {
     const key = new Uint8Array(length);
-    for (let i = 0; i < length; i++) key[i] = this.#random.pick(AWKWARD_BYTES);
+    for (let i = 0; i < length; i++) key[i] = this.#random.pick(EDGE_CASE_BYTES);
     return key;
   }
 
   /** Pads a short key, or truncates a long one at the front so that distinct endings survive. */
-  #fit(key: Uint8Array): Uint8Array {
+  #fitToLimits(key: Uint8Array): Uint8Array {
     const { minKeyBytes, maxKeyBytes } = this.#limits;
     if (key.length < minKeyBytes) return concat(key, new Uint8Array(minKeyBytes - key.length));
     return key.length > maxKeyBytes ? key.slice(key.length - maxKeyBytes) : key;

@@ -1,8 +1,8 @@
 // The simple reference model with which all engines are compared.
 
 import { Model, type ModelRecord } from "../../../engines/conformance/model.ts";
-import type { Answer } from "./answer.ts";
 import type { Operation, Range, Write } from "./operation.ts";
+import type { OperationOutput } from "./output.ts";
 
 interface ModelCursor {
   readonly records: readonly ModelRecord[];
@@ -19,16 +19,16 @@ export class ModelSubject {
   readonly #snapshots = new Map<number, Model>();
   readonly #cursors = new Map<number, ModelCursor>();
 
-  apply(operation: Operation): Answer {
+  apply(operation: Operation): OperationOutput {
     switch (operation.kind) {
       case "write":
         return this.#write(operation.writes);
       case "get": {
-        const state = this.#asOf(operation.snapshot);
+        const state = this.#getState(operation.snapshot);
         return operation.keys.map((key) => state.get(key));
       }
       case "scan":
-        return flat(
+        return flattenRecords(
           this.#scanRecords(operation.range, operation.snapshot),
           operation.range.keysOnly,
         );
@@ -39,7 +39,7 @@ export class ModelSubject {
         if (cursor === undefined) return [];
         const taken = cursor.records.slice(cursor.at, cursor.at + operation.records);
         cursor.at += taken.length;
-        return flat(taken, cursor.keysOnly);
+        return flattenRecords(taken, cursor.keysOnly);
       }
       case "closeCursor":
         this.#cursors.delete(operation.slot);
@@ -54,20 +54,20 @@ export class ModelSubject {
       case "compact":
         return this.#write(operation.during);
       case "checkpoint": {
-        const asOfCall = flat(this.#state.records, false);
+        const contentsAtCall = flattenRecords(this.#state.records, false);
         this.#write(operation.during);
-        return asOfCall;
+        return contentsAtCall;
       }
       case "reopen":
         this.#cursors.clear();
         this.#snapshots.clear();
-        return flat(this.#state.records, false);
+        return flattenRecords(this.#state.records, false);
       default:
         return [];
     }
   }
 
-  #write(writes: readonly Write[]): Answer {
+  #write(writes: readonly Write[]): OperationOutput {
     for (const { key, value } of writes) {
       if (value === undefined) this.#state.delete(key);
       else this.#state.put(key, value);
@@ -75,15 +75,15 @@ export class ModelSubject {
     return [];
   }
 
-  #asOf(slot: number | undefined): Model {
+  #getState(slot: number | undefined): Model {
     return (slot === undefined ? undefined : this.#snapshots.get(slot)) ?? this.#state;
   }
 
   #scanRecords(range: Range, snapshot: number | undefined): ModelRecord[] {
-    return this.#asOf(snapshot).scan(range);
+    return this.#getState(snapshot).scan(range);
   }
 
-  #openCursor(slot: number, range: Range, snapshot: number | undefined): Answer {
+  #openCursor(slot: number, range: Range, snapshot: number | undefined): OperationOutput {
     const records = this.#scanRecords(range, snapshot);
     this.#cursors.set(slot, { records, keysOnly: range.keysOnly, snapshot, at: 0 });
     return [];
@@ -91,13 +91,13 @@ export class ModelSubject {
 
   /** Closes the snapshot's cursors first, because their behaviour without it is unspecified. */
   #closeSnapshot(slot: number): void {
-    for (const [at, { snapshot }] of this.#cursors) {
-      if (snapshot === slot) this.#cursors.delete(at);
+    for (const [cursorSlot, { snapshot }] of this.#cursors) {
+      if (snapshot === slot) this.#cursors.delete(cursorSlot);
     }
     this.#snapshots.delete(slot);
   }
 }
 
-function flat(records: readonly ModelRecord[], keysOnly: boolean): Uint8Array[] {
+function flattenRecords(records: readonly ModelRecord[], keysOnly: boolean): Uint8Array[] {
   return records.flatMap(({ key, value }) => [key, keysOnly ? EMPTY : value]);
 }

@@ -20,14 +20,14 @@ export async function takeRecords(opened: OpenCursor, records: number): Promise<
       opened.at = 0;
       if (opened.chunk === undefined) break;
     }
-    taken.push(copyOf(opened.chunk.key(opened.at)), copyOf(opened.chunk.value(opened.at)));
+    taken.push(cloneBytes(opened.chunk.key(opened.at)), cloneBytes(opened.chunk.value(opened.at)));
     opened.at++;
   }
   return taken;
 }
 
 /** Returns every record, as alternating keys and values. */
-export async function contents(engine: Engine): Promise<Uint8Array[]> {
+export async function readAllRecords(engine: Engine): Promise<Uint8Array[]> {
   const cursor = engine.scan();
   const opened = { cursor, snapshot: undefined, chunk: undefined, at: 0 };
   const records = await takeRecords(opened, Number.POSITIVE_INFINITY);
@@ -36,6 +36,6 @@ export async function contents(engine: Engine): Promise<Uint8Array[]> {
 }
 
 /** Copies the bytes; `slice` on a Buffer would return a view. */
-export function copyOf(bytes: Uint8Array): Uint8Array {
+export function cloneBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }

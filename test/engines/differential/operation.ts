@@ -34,9 +34,9 @@ export type Operation =
       readonly kind: "get";
       readonly how: "get" | "getMany";
       readonly keys: readonly Uint8Array[];
-    } & AsOf)
-  | ({ readonly kind: "scan"; readonly range: Range } & AsOf)
-  | ({ readonly kind: "openCursor"; readonly slot: number; readonly range: Range } & AsOf)
+    } & SnapshotSlot)
+  | ({ readonly kind: "scan"; readonly range: Range } & SnapshotSlot)
+  | ({ readonly kind: "openCursor"; readonly slot: number; readonly range: Range } & SnapshotSlot)
   /** Reads the next `records` records from the cursor, or fewer at its end. */
   | { readonly kind: "take"; readonly slot: number; readonly records: number }
   | { readonly kind: "closeCursor"; readonly slot: number }
@@ -58,7 +58,7 @@ export type Operation =
       readonly variant: number;
     };
 
-interface AsOf {
+interface SnapshotSlot {
   /** The slot of the snapshot to read from. If the slot is empty, the current state is read. */
   readonly snapshot: number | undefined;
 }

@@ -4,25 +4,25 @@
 import { describe, expect, test } from "vitest";
 import { type EngineModule, KEY_BYTES_MAX } from "../../../engines/engine.ts";
 import type { Bug } from "../conformance/bugs.ts";
-import { modelModule } from "../conformance/model-module.ts";
+import { createModelModule } from "../conformance/model-module.ts";
 import { OWN_ENGINES } from "../support/stores.ts";
 import { compareEngines } from "./comparison.ts";
-import { operationList } from "./operation-list.ts";
+import { generateOperations } from "./operation-list.ts";
 import { explainDivergence } from "./report.ts";
 import { shrink } from "./shrink.ts";
 
 const LIMITS = { minKeyBytes: 0, maxKeyBytes: KEY_BYTES_MAX };
 const OPERATIONS = 600;
 /** The maximum length of a shrunk list, so that it is easy to read. */
-const SHORT = 8;
+const SHRUNK_LENGTH_MAX = 8;
 const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
 
 /**
  * Returns the report, and the length of the shrunk list, for the first seed that catches the bug.
  */
-async function caught(module: EngineModule): Promise<{ length: number; text: string }> {
+async function catchBug(module: EngineModule): Promise<{ length: number; text: string }> {
   for (const seed of SEEDS) {
-    const operations = operationList(seed, LIMITS, OPERATIONS);
+    const operations = generateOperations(seed, LIMITS, OPERATIONS);
     const { divergence } = await compareEngines([module], operations, seed);
     if (divergence === undefined) continue;
     const text = await explainDivergence(divergence, operations, seed);
@@ -32,14 +32,14 @@ async function caught(module: EngineModule): Promise<{ length: number; text: str
 }
 
 /** Wraps an engine so that it acknowledges but ignores every third delete. */
-function forgetful(inner: EngineModule): EngineModule {
+function withDroppedDeletes(inner: EngineModule): EngineModule {
   return {
     ...inner,
     async open(options) {
       const engine = await inner.open(options);
-      const honest = engine.delete.bind(engine);
+      const realDelete = engine.delete.bind(engine);
       let deletes = 0;
-      engine.delete = (key) => (++deletes % 3 === 0 ? undefined : honest(key));
+      engine.delete = (key) => (++deletes % 3 === 0 ? undefined : realDelete(key));
       return engine;
     },
   };
@@ -71,19 +71,19 @@ describe("a planted bug is caught, and shrunk to a few operations", () => {
     "verify reports false problems",
     "lock is not released",
   ])("%s", async (bug) => {
-    const { length, text } = await caught(modelModule(bug));
-    expect(length, text).toBeLessThanOrEqual(SHORT);
+    const { length, text } = await catchBug(createModelModule(bug));
+    expect(length, text).toBeLessThanOrEqual(SHRUNK_LENGTH_MAX);
   });
 
   test("an engine without a bug does not diverge", async () => {
-    await expect(caught(modelModule("none"))).rejects.toThrow("no list caught the bug");
+    await expect(catchBug(createModelModule("none"))).rejects.toThrow("no list caught the bug");
   });
 });
 
 describe.each(OWN_ENGINES)("$name with dropped deletes", (module) => {
   test("is caught, and reported with the seed, the options and the shrunk list", async () => {
-    const { length, text } = await caught(forgetful(module));
-    expect(length, text).toBeLessThanOrEqual(SHORT);
+    const { length, text } = await catchBug(withDroppedDeletes(module));
+    expect(length, text).toBeLessThanOrEqual(SHRUNK_LENGTH_MAX);
     expect(text).toMatch(/diverges from the model: seed \d+, operation \d+ of 600/);
     expect(text).toContain(`"durability"`);
     expect(text).toMatch(/\n {2}0: /);

@@ -10,7 +10,7 @@ const SHRINK_RUNS_MAX = 250;
 const SHRINK_WRITES_RUNS_MAX = 40;
 
 /** Classifies a failure as a wrong result, or by its error message without paths and numbers. */
-function kindOf({ problem }: Divergence): string {
+function classifyFailure({ problem }: Divergence): string {
   if (!problem.startsWith("threw ")) return "wrong result";
   return problem.split("\n")[0]!.replaceAll(/\/\S+|\d+/g, "");
 }
@@ -21,23 +21,24 @@ async function shrinkDivergence(
   operations: readonly Operation[],
   seed: number,
 ): Promise<readonly Operation[]> {
-  const kind = kindOf(divergence);
+  const kind = classifyFailure(divergence);
   const fails = async (list: readonly Operation[]): Promise<number | undefined> => {
     const found = (await compareEngines([divergence.module], list, seed)).divergence;
-    return found !== undefined && kindOf(found) === kind ? found.index : undefined;
+    return found !== undefined && classifyFailure(found) === kind ? found.index : undefined;
   };
-  let short = await shrink(operations, fails, SHRINK_RUNS_MAX);
-  for (const [i, operation] of short.entries()) {
+  let shrunk = await shrink(operations, fails, SHRINK_RUNS_MAX);
+  for (const [i, operation] of shrunk.entries()) {
     if (operation.kind !== "write" || operation.writes.length < 2) continue;
-    const withWrites = (writes: readonly Write[]) => short.with(i, { ...operation, writes });
+    const withWrites = (writes: readonly Write[]) => shrunk.with(i, { ...operation, writes });
     const writes = await shrink(
       operation.writes,
-      async (some) => ((await fails(withWrites(some))) === undefined ? undefined : some.length),
+      async (subset) =>
+        (await fails(withWrites(subset))) === undefined ? undefined : subset.length,
       SHRINK_WRITES_RUNS_MAX,
     );
-    short = withWrites(writes);
+    shrunk = withWrites(writes);
   }
-  return short;
+  return shrunk;
 }
 
 export async function explainDivergence(
@@ -46,8 +47,8 @@ export async function explainDivergence(
   seed: number,
 ): Promise<string> {
   const { module, index, problem, variant } = divergence;
-  const short = await shrinkDivergence(divergence, operations, seed);
-  const again = await compareEngines([module], short, seed);
+  const shrunk = await shrinkDivergence(divergence, operations, seed);
+  const rerun = await compareEngines([module], shrunk, seed);
   return [
     `${module.name} diverges from the model: seed ${seed}, operation ${index} of ` +
       `${operations.length}`,
@@ -55,11 +56,11 @@ export async function explainDivergence(
     `opened with ${variant}`,
     "A reopen operation uses the variant with its number, modulo the number of variants:",
     ...drawVariants(module, new CaseRandom(seed)).map(
-      (one, i) => `  variant ${i}: ${describeVariant(one)}`,
+      (drawn, i) => `  variant ${i}: ${describeVariant(drawn)}`,
     ),
-    again.divergence === undefined
+    rerun.divergence === undefined
       ? "The failure did not recur with this engine alone."
-      : `The shortest failing list follows. It fails with: ${again.divergence.problem}`,
-    ...short.map((operation, i) => `  ${i}: ${describeOperation(operation)}`),
+      : `The shortest failing list follows. It fails with: ${rerun.divergence.problem}`,
+    ...shrunk.map((operation, i) => `  ${i}: ${describeOperation(operation)}`),
   ].join("\n");
 }

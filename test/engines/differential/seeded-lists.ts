@@ -11,7 +11,7 @@ import { engineNames, loadEngine } from "../../../engines/registry.ts";
 import { open } from "../support/stores.ts";
 import { compareEngines } from "./comparison.ts";
 import type { KeyLimits } from "./key-pool.ts";
-import { operationList } from "./operation-list.ts";
+import { generateOperations } from "./operation-list.ts";
 import { explainDivergence } from "./report.ts";
 
 /** The number of operations that each of the two test files runs. */
@@ -19,25 +19,25 @@ const OPERATIONS = process.env.RINGBENCH_NIGHTLY === "1" ? 1_000_000 : 2000;
 const OPERATIONS_PER_LIST = 2000;
 
 /** Returns the installed engines except `null`, and prints the names of the missing ones. */
-export async function presentEngines(): Promise<EngineModule[]> {
+export async function loadInstalledEngines(): Promise<EngineModule[]> {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-differential-"));
-  const present: EngineModule[] = [];
-  for (const name of engineNames().filter((one) => one !== "null")) {
+  const installed: EngineModule[] = [];
+  for (const name of engineNames().filter((candidate) => candidate !== "null")) {
     const module = await loadEngine(name);
     try {
       await (await open(module, path.join(dir, name))).close();
-      present.push(module);
+      installed.push(module);
     } catch (error) {
       if (!(error instanceof EngineError && error.code === "ENGINE_UNAVAILABLE")) throw error;
       process.stdout.write(`the differential test skips ${name}: ${error.message}\n`);
     }
   }
   fs.rmSync(dir, { recursive: true, force: true });
-  return present;
+  return installed;
 }
 
 /** Returns the key lengths that all the engines accept. */
-function commonLimits(modules: readonly EngineModule[]): KeyLimits {
+function computeCommonLimits(modules: readonly EngineModule[]): KeyLimits {
   return {
     minKeyBytes: Math.max(...modules.map(({ supports }) => supports.minKeyBytes)),
     maxKeyBytes: Math.min(...modules.map(({ supports }) => supports.maxKeyBytes)),
@@ -45,22 +45,22 @@ function commonLimits(modules: readonly EngineModule[]): KeyLimits {
 }
 
 /** Returns consecutive seeds from `first`, or only RINGBENCH_DIFFERENTIAL_SEED if it is set. */
-function seedsFrom(first: number): number[] {
-  const given = process.env.RINGBENCH_DIFFERENTIAL_SEED;
-  if (given !== undefined) return [Number(given)];
+function listSeeds(first: number): number[] {
+  const override = process.env.RINGBENCH_DIFFERENTIAL_SEED;
+  if (override !== undefined) return [Number(override)];
   return Array.from({ length: OPERATIONS / OPERATIONS_PER_LIST }, (_, i) => first + i);
 }
 
 /** Fails with the shortest reproducing list if an engine diverges from the model. */
-export async function compareLists(
+export async function runDifferentialLists(
   modules: readonly EngineModule[],
   firstSeed: number,
 ): Promise<void> {
-  const limits = commonLimits(modules);
+  const limits = computeCommonLimits(modules);
   const skipped = new Map<string, number>();
-  const seeds = seedsFrom(firstSeed);
+  const seeds = listSeeds(firstSeed);
   for (const seed of seeds) {
-    const operations = operationList(seed, limits, OPERATIONS_PER_LIST);
+    const operations = generateOperations(seed, limits, OPERATIONS_PER_LIST);
     const result = await compareEngines(modules, operations, seed);
     for (const [name, count] of result.skipped) {
       skipped.set(name, (skipped.get(name) ?? 0) + count);

@@ -24,7 +24,7 @@ export async function shrink<T>(
     return true;
   };
   /** Runs step 2 for one chunk length, and returns whether any chunk was removed. */
-  const leaveOut = async (chunk: number): Promise<boolean> => {
+  const removeChunks = async (chunk: number): Promise<boolean> => {
     let progress = false;
     for (let end = kept.length; end > 0 && runs < runsMax; ) {
       const start = Math.max(0, end - chunk);
@@ -36,8 +36,8 @@ export async function shrink<T>(
   };
   await accept(items);
   for (let chunk = Math.ceil(kept.length / 2); chunk > 1; chunk = Math.floor(chunk / 2)) {
-    await leaveOut(chunk);
+    await removeChunks(chunk);
   }
-  while (await leaveOut(1));
+  while (await removeChunks(1));
   return kept;
 }

@@ -3,7 +3,7 @@
 
 import type { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
-import { isOwn } from "../support/stores.ts";
+import { isOwnEngine as isOwn } from "../support/stores.ts";
 
 export interface Variant {
   readonly durability: Durability;
@@ -42,20 +42,20 @@ const SETTINGS: Readonly<
 
 /** Draws one to three variants. Adapters of native stores always use durability `os`, for speed. */
 export function drawVariants(module: EngineModule, random: CaseRandom): Variant[] {
-  const own = isOwn(module);
-  const levels = own ? module.supports.durability : (["os"] as const);
+  const isOwnEngine = isOwn(module);
+  const levels = isOwnEngine ? module.supports.durability : (["os"] as const);
   return Array.from({ length: 1 + random.below(VARIANTS_MAX) }, () => {
     const durability = random.pick(levels);
     // Real syncs would take most of the time, and reveal nothing in this test.
     const mustSync = durability === "group" || durability === "sync";
-    const isKillable = own && (mustSync || random.below(2) === 0);
+    const isKillable = isOwnEngine && (mustSync || random.below(2) === 0);
     const writeGrouping = random.pick(["one", "tick"] as const);
     const drawnCacheBytes = random.pick([64 * KIB, 1024 * KIB, 16 * 1024 * KIB]);
     const settings = drawSettings(module.name, random);
     return {
       durability,
       writeGrouping,
-      cacheBytes: Math.max(drawnCacheBytes, memtablesOf(module, settings)),
+      cacheBytes: Math.max(drawnCacheBytes, computeCacheMinBytes(module, settings)),
       settings,
       files: isKillable ? "killable" : "real",
     };
@@ -63,7 +63,10 @@ export function drawVariants(module: EngineModule, random: CaseRandom): Variant[
 }
 
 /** The smallest cache that lsm accepts: two memtables, unless they have the minimum size. */
-function memtablesOf(module: EngineModule, { memtableBytes }: EngineOptions["settings"]): number {
+function computeCacheMinBytes(
+  module: EngineModule,
+  { memtableBytes }: EngineOptions["settings"],
+): number {
   const bytes = Number(memtableBytes ?? 0);
   return module.name === "lsm" && bytes > 64 * KIB ? 2 * bytes : 0;
 }

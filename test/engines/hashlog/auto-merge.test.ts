@@ -14,17 +14,17 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import {
   bytes,
-  contents,
+  createXorshift,
+  getSampleStride,
+  getSmallFileSettings,
   inTempDir,
   open,
-  seeded,
-  smallFiles,
-  stride,
+  readContents,
   text,
 } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
-const settings = smallFiles(hashlogModule);
+const settings = getSmallFileSettings(hashlogModule);
 const KEYS = 40;
 
 type Model = Map<string, string>;
@@ -62,7 +62,7 @@ async function write(
 }
 
 /** Lists each key with the step and length of its value, which is enough to identify a state. */
-function sorted(model: Model): string {
+function formatState(model: Model): string {
   const parts = [...model].map(([key, value]) => `${key}=${parseInt(value, 10)}/${value.length}`);
   return parts.sort().join(" ");
 }
@@ -71,28 +71,30 @@ describe("automatic merge", () => {
   it.each<Durability>(["os", "group"])(
     "resurrects nothing after a kill, at durability %s",
     async (durability) => {
-      const operations = await killedAt(durability, Number.POSITIVE_INFINITY);
+      const operations = await runWithKill(durability, Number.POSITIVE_INFINITY);
       expect(operations).toBeGreaterThan(200);
-      const step = stride(Math.ceil(operations / 20));
-      for (let at = 5; at <= operations; at += step) await killedAt(durability, at);
+      const step = getSampleStride(Math.ceil(operations / 20));
+      for (let at = 5; at <= operations; at += step) await runWithKill(durability, at);
     },
   );
 
   it("keeps the state across many clean and unclean restarts, with and without hints", async () => {
     await inTempDir(async (dir) => {
-      const random = seeded(21);
+      const random = createXorshift(21);
       const empty: Model = new Map();
       const progress: Progress = { acknowledged: empty, next: empty };
       let merges = 0;
       for (let round = 0; round < 30; round++) {
         const fileSystem = new FaultyFileSystem();
         const engine = await open(hashlogModule, dir, { settings, fileSystem });
-        const what = `round ${round}`;
-        expect(sorted(await contents(engine)), what).toBe(sorted(progress.acknowledged));
+        const label = `round ${round}`;
+        expect(formatState(await readContents(engine)), label).toBe(
+          formatState(progress.acknowledged),
+        );
         for (let i = 0; i < 150; i++) await write(engine, random, round * 1000 + i, progress);
         merges += Number(engine.stats().bytesRead!.merge! > 0);
         if (round % 7 === 3) await engine.compact();
-        if (round % 3 === 0) fileSystem.bury();
+        if (round % 3 === 0) fileSystem.simulateExit();
         else await engine.close();
         if (round % 4 === 1) removeHints(dir);
       }
@@ -101,15 +103,15 @@ describe("automatic merge", () => {
   });
 
   it("loses nothing when a group of writes fails during a merge", async () => {
-    for (let failAt = 30; failAt <= 330; failAt += stride(10)) {
+    for (let failAt = 30; failAt <= 330; failAt += getSampleStride(10)) {
       await inTempDir(async (dir) => {
         const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
         const fileSystem = new FaultyFileSystem(fault);
         const options = { settings, fileSystem, writeGrouping: "tick" } as const;
         const engine = await open(hashlogModule, dir, options);
-        const random = seeded(failAt);
+        const random = createXorshift(failAt);
         const model: Model = new Map();
-        const what = `write ${failAt} failed, seed ${failAt}`;
+        const label = `write ${failAt} failed, seed ${failAt}`;
         for (let step = 0; step < 500; step += 5) {
           const keys = Array.from({ length: 5 }, () => `key${random(KEYS)}`);
           const value = `${step}:${"x".repeat(800 + random(1200))}`;
@@ -118,11 +120,11 @@ describe("automatic merge", () => {
             if (result.status === "fulfilled") model.set(keys[i]!, value);
           }
         }
-        expect(sorted(await contents(engine)), what).toBe(sorted(model));
+        expect(formatState(await readContents(engine)), label).toBe(formatState(model));
         await engine.close();
-        const again = await open(hashlogModule, dir, { settings });
-        expect(sorted(await contents(again)), what).toBe(sorted(model));
-        await again.close();
+        const reopened = await open(hashlogModule, dir, { settings });
+        expect(formatState(await readContents(reopened)), label).toBe(formatState(model));
+        await reopened.close();
       });
     }
   });
@@ -130,13 +132,13 @@ describe("automatic merge", () => {
   it.each<Durability>(["memory", "os"])(
     "after a power loss at %s, recovers a prefix with all flushed writes, or reports corruption",
     async (durability) => {
-      const whole = await withoutPowerAt(durability, Number.POSITIVE_INFINITY);
-      expect(whole.operations).toBeGreaterThan(100);
-      const step = stride(Math.ceil(whole.operations / 20));
+      const fullRun = await runWithPowerLoss(durability, Number.POSITIVE_INFINITY);
+      expect(fullRun.operations).toBeGreaterThan(100);
+      const step = getSampleStride(Math.ceil(fullRun.operations / 20));
       let opened = 0;
       let refused = 0;
-      for (let at = 3; at <= whole.operations; at += step) {
-        if ((await withoutPowerAt(durability, at)).isOpened) opened++;
+      for (let at = 3; at <= fullRun.operations; at += step) {
+        if ((await runWithPowerLoss(durability, at)).isOpened) opened++;
         else refused++;
       }
       // Neither level guarantees recovery after a power loss, but it usually succeeds.
@@ -147,7 +149,7 @@ describe("automatic merge", () => {
   it("keeps snapshots unchanged, and reclaims the space when they are closed", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
-      const random = seeded(4);
+      const random = createXorshift(4);
       const empty: Model = new Map();
       const progress: Progress = { acknowledged: empty, next: empty };
       for (let i = 0; i < 300; i++) await write(engine, random, i, progress);
@@ -161,19 +163,19 @@ describe("automatic merge", () => {
       const pinned = engine.stats().diskBytes!;
       snapshot.close();
       expect(engine.stats().diskBytes!).toBeLessThan(pinned);
-      expect(sorted(await contents(engine))).toBe(sorted(progress.acknowledged));
+      expect(formatState(await readContents(engine))).toBe(formatState(progress.acknowledged));
       await engine.close();
     });
   });
 });
 
 /** Kills the run at operation `crashAt`, checks the recovery, and returns the operation count. */
-async function killedAt(durability: Durability, crashAt: number): Promise<number> {
+async function runWithKill(durability: Durability, crashAt: number): Promise<number> {
   return await inTempDir(async (dir) => {
     const fileSystem = new FaultyFileSystem({ crashAt, partial: (crashAt % 4) * 0.3 });
     const empty: Model = new Map();
     const progress: Progress = { acknowledged: empty, next: empty };
-    const random = seeded(9);
+    const random = createXorshift(9);
     try {
       const engine = await open(hashlogModule, dir, { durability, settings, fileSystem });
       for (let step = 0; step < 500; step++) await write(engine, random, step, progress);
@@ -184,29 +186,29 @@ async function killedAt(durability: Durability, crashAt: number): Promise<number
     } catch (error) {
       if (!fileSystem.crashed) throw error;
     }
-    fileSystem.bury();
-    const what = `${durability}, killed at operation ${crashAt}, seed 9`;
+    fileSystem.simulateExit();
+    const label = `${durability}, killed at operation ${crashAt}, seed 9`;
     let engine = await open(hashlogModule, dir, { durability, settings });
-    const found = await contents(engine);
-    const allowed = [sorted(progress.acknowledged), sorted(progress.next)];
-    expect(allowed.includes(sorted(found)), what).toBe(true);
+    const found = await readContents(engine);
+    const allowed = [formatState(progress.acknowledged), formatState(progress.next)];
+    expect(allowed.includes(formatState(found)), label).toBe(true);
     const after: Progress = { acknowledged: found, next: found };
     for (let step = 500; step < 620; step++) await write(engine, random, step, after);
-    expect(sorted(await contents(engine)), `${what}, after more writes`).toBe(
-      sorted(after.acknowledged),
+    expect(formatState(await readContents(engine)), `${label}, after more writes`).toBe(
+      formatState(after.acknowledged),
     );
     await engine.close();
     removeHints(dir);
     engine = await open(hashlogModule, dir, { durability, settings });
-    expect(sorted(await contents(engine)), `${what}, without hints`).toBe(
-      sorted(after.acknowledged),
+    expect(formatState(await readContents(engine)), `${label}, without hints`).toBe(
+      formatState(after.acknowledged),
     );
     await engine.close();
     return fileSystem.operations;
   });
 }
 
-async function withoutPowerAt(
+async function runWithPowerLoss(
   durability: Durability,
   crashAt: number,
 ): Promise<{ operations: number; isOpened: boolean }> {
@@ -215,15 +217,15 @@ async function withoutPowerAt(
   const fileSystem = disk.mount();
   const empty: Model = new Map();
   const progress: Progress = { acknowledged: empty, next: empty };
-  const states = [sorted(empty)];
+  const states = [formatState(empty)];
   let flushed = 0;
-  const random = seeded(31);
+  const random = createXorshift(31);
   try {
     const engine = await open(hashlogModule, STORE_DIR, { durability, settings, fileSystem });
     for (let step = 0; step < 1200; step++) {
       const before = progress.next;
       const writing = write(engine, random, step, progress);
-      if (progress.next !== before) states.push(sorted(progress.next));
+      if (progress.next !== before) states.push(formatState(progress.next));
       await writing;
       if (step % 60 !== 59) continue;
       await engine.flush();
@@ -235,18 +237,18 @@ async function withoutPowerAt(
   }
   const { operations } = disk;
   disk.losePower();
-  const left = disk.mount();
-  const what = `${durability}, power lost at operation ${crashAt}, seed 31`;
+  const remounted = disk.mount();
+  const label = `${durability}, power lost at operation ${crashAt}, seed 31`;
   let engine: Engine;
   try {
-    engine = await open(hashlogModule, STORE_DIR, { durability, settings, fileSystem: left });
+    engine = await open(hashlogModule, STORE_DIR, { durability, settings, fileSystem: remounted });
   } catch (error) {
-    expect(error, what).toMatchObject({ code: "ENGINE_CORRUPTION" });
+    expect(error, label).toMatchObject({ code: "ENGINE_CORRUPTION" });
     return { operations, isOpened: false };
   }
-  const found = states.lastIndexOf(sorted(await contents(engine)));
-  expect(found, `${what}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
-  expect(found, `${what}: the state must include all flushed writes`).toBeGreaterThanOrEqual(
+  const found = states.lastIndexOf(formatState(await readContents(engine)));
+  expect(found, `${label}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
+  expect(found, `${label}: the state must include all flushed writes`).toBeGreaterThanOrEqual(
     flushed,
   );
   await engine.close();

@@ -13,15 +13,15 @@ import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { buildTinyStore, STORE_DIR } from "../support/tiny-store.ts";
 
 const { files } = await buildTinyStore(hashlogModule, "os", true, 12);
-const listed = readManifest(new MemoryFileSystem(files), STORE_DIR)!;
+const manifestEntries = readManifest(new MemoryFileSystem(files), STORE_DIR)!;
 
-function withFile(name: string, content: Uint8Array): MemoryFileSystem {
+function createFileSystem(name: string, content: Uint8Array): MemoryFileSystem {
   return new MemoryFileSystem(new Map([[`${STORE_DIR}/${name}`, content]]));
 }
 
 /** Returns the contents of a hint file as text, or undefined if it is rejected. */
-function hintText(content: Uint8Array, id: number): string | undefined {
-  const hint = readHint(withFile(formatHintName(id), content), STORE_DIR, id);
+function dumpHint(content: Uint8Array, id: number): string | undefined {
+  const hint = readHint(createFileSystem(formatHintName(id), content), STORE_DIR, id);
   if (hint === undefined) return undefined;
   const { coveredBytes, minSequence, maxSequence, fingerprint } = hint;
   const lines = [[coveredBytes, minSequence, maxSequence, fingerprint].join()];
@@ -33,15 +33,15 @@ function hintText(content: Uint8Array, id: number): string | undefined {
 }
 
 test("a corrupted hint file is ignored, or decodes to the original contents", () => {
-  const id = parseSegmentId(listed[0]!.name)!;
+  const id = parseSegmentId(manifestEntries[0]!.name)!;
   const sample = files.get(`${STORE_DIR}/${formatHintName(id)}`)!;
-  const written = hintText(sample, id)!;
+  const written = dumpHint(sample, id)!;
   expect(written.split("\n").length).toBeGreaterThan(3);
   fuzz({
     samples: [sample],
-    refusals: [],
-    takes(input) {
-      const found = hintText(input, id);
+    rejectionCodes: [],
+    accepts(input) {
+      const found = dumpHint(input, id);
       if (found !== undefined) assert.strictEqual(found, written);
       return found !== undefined;
     },
@@ -49,8 +49,8 @@ test("a corrupted hint file is ignored, or decodes to the original contents", ()
 });
 
 /** Returns, as text, the liveness of every offset at which a record can begin. */
-function liveText(content: Uint8Array, segments: readonly ManifestEntry[]): string | undefined {
-  const live = readLiveFile(withFile(LIVE_NAME, content), STORE_DIR, segments);
+function dumpLiveFile(content: Uint8Array, segments: readonly ManifestEntry[]): string | undefined {
+  const live = readLiveFile(createFileSystem(LIVE_NAME, content), STORE_DIR, segments);
   if (live === undefined) return undefined;
   const bits = segments.map(({ name, sizeBytes }) => {
     const id = parseSegmentId(name)!;
@@ -62,13 +62,13 @@ function liveText(content: Uint8Array, segments: readonly ManifestEntry[]): stri
 
 test("a corrupted live-record file is rejected, or decodes to the original contents", () => {
   const sample = files.get(`${STORE_DIR}/${LIVE_NAME}`)!;
-  const written = liveText(sample, listed)!;
+  const written = dumpLiveFile(sample, manifestEntries)!;
   expect(written).toContain("1");
   fuzz({
     samples: [sample],
-    refusals: ["ENGINE_CORRUPTION"],
-    takes(input) {
-      const found = liveText(input, listed);
+    rejectionCodes: ["ENGINE_CORRUPTION"],
+    accepts(input) {
+      const found = dumpLiveFile(input, manifestEntries);
       if (found !== undefined) assert.strictEqual(found, written);
       return found !== undefined;
     },

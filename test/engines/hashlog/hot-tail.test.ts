@@ -8,21 +8,30 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine } from "../../../engines/engine.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  createXorshift,
+  getSmallFileSettings,
+  inTempDir,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
-const settings = smallFiles(hashlogModule);
-const value = (step: number) => `${step}`.padStart(60, ".");
-const state = (model: Map<string, string>) => JSON.stringify([...model].sort());
+const settings = getSmallFileSettings(hashlogModule);
+const makeValue = (step: number) => `${step}`.padStart(60, ".");
+const formatState = (model: Map<string, string>) => JSON.stringify([...model].sort());
 
 describe("the hot tail of the log", () => {
   it("overwrites only unwritten records in place, at durability memory", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability: "memory", settings });
-      await engine.put(bytes("hot"), bytes(value(0)));
+      await engine.put(bytes("hot"), bytes(makeValue(0)));
       const before = engine.stats().diskBytes!;
-      for (let step = 1; step <= 1000; step++) await engine.put(bytes("hot"), bytes(value(step)));
+      for (let step = 1; step <= 1000; step++)
+        await engine.put(bytes("hot"), bytes(makeValue(step)));
       expect(engine.stats().diskBytes).toBe(before);
-      expect(text(await engine.get(bytes("hot")))).toBe(value(1000));
+      expect(text(await engine.get(bytes("hot")))).toBe(makeValue(1000));
       await engine.put(bytes("hot"), bytes("of another length"));
       expect(engine.stats().diskBytes).toBeGreaterThan(before);
       await engine.flush();
@@ -33,9 +42,9 @@ describe("the hot tail of the log", () => {
         "a record in the file must not be overwritten",
       ).toBeGreaterThan(flushed);
       await engine.close();
-      const again = await open(hashlogModule, dir, { settings });
-      expect([...(await contents(again))]).toEqual([["hot", "of another LENGTH"]]);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect([...(await readContents(reopened))]).toEqual([["hot", "of another LENGTH"]]);
+      await reopened.close();
     });
   });
 
@@ -45,9 +54,9 @@ describe("the hot tail of the log", () => {
   ])("appends every ungrouped put at durability %s", async (durability, writeGrouping) => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability, writeGrouping, settings });
-      await engine.put(bytes("hot"), bytes(value(0)));
+      await engine.put(bytes("hot"), bytes(makeValue(0)));
       const before = engine.stats().diskBytes!;
-      await engine.put(bytes("hot"), bytes(value(1)));
+      await engine.put(bytes("hot"), bytes(makeValue(1)));
       expect(engine.stats().diskBytes).toBeGreaterThan(before + 60);
       await engine.close();
     });
@@ -56,12 +65,12 @@ describe("the hot tail of the log", () => {
   it("does not overwrite a value that a snapshot can see", async () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { durability: "memory", settings });
-      for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(value(i)));
+      for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(makeValue(i)));
       const snapshot = engine.snapshot();
-      for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(value(1000 + i)));
+      for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(makeValue(1000 + i)));
       for (let i = 0; i < 100; i++) {
-        expect(text(await engine.get(bytes(`key${i}`), snapshot))).toBe(value(i));
-        expect(text(await engine.get(bytes(`key${i}`)))).toBe(value(1000 + i));
+        expect(text(await engine.get(bytes(`key${i}`), snapshot))).toBe(makeValue(i));
+        expect(text(await engine.get(bytes(`key${i}`)))).toBe(makeValue(1000 + i));
       }
       snapshot.close();
       await engine.close();
@@ -71,10 +80,10 @@ describe("the hot tail of the log", () => {
   it.each<Durability>(["memory", "os", "group"])(
     "recovers a prefix of the writes after a kill during a write, at durability %s",
     async (durability) => {
-      const { operations } = await killedAt(durability, Number.POSITIVE_INFINITY, 0);
+      const { operations } = await runWithKill(durability, Number.POSITIVE_INFINITY, 0);
       let torn = 0;
       for (let at = 4; at <= operations; at++) {
-        torn += (await killedAt(durability, at, (at % 10) / 10)).torn;
+        torn += (await runWithKill(durability, at, (at % 10) / 10)).torn;
       }
       expect(operations).toBeGreaterThan(20);
       expect(torn, "the number of torn writes").toBeGreaterThan(0);
@@ -88,20 +97,24 @@ describe("the hot tail of the log", () => {
         const fileSystem = new FaultyFileSystem(fault);
         const options = { settings, fileSystem, writeGrouping: "tick" } as const;
         const engine = await open(hashlogModule, dir, options);
-        const random = seeded(failAt);
+        const random = createXorshift(failAt);
         const model = new Map<string, string>();
         for (let step = 0; step < 200; step += 8) {
           const keys = Array.from({ length: 8 }, () => `key${random(3)}`);
-          const group = keys.map((key, i) => engine.put(bytes(key), bytes(value(step + i))));
+          const group = keys.map((key, i) => engine.put(bytes(key), bytes(makeValue(step + i))));
           for (const [i, result] of (await Promise.allSettled(group)).entries()) {
-            if (result.status === "fulfilled") model.set(keys[i]!, value(step + i));
+            if (result.status === "fulfilled") model.set(keys[i]!, makeValue(step + i));
           }
-          expect(state(await contents(engine)), `write ${failAt}, step ${step}`).toBe(state(model));
+          expect(formatState(await readContents(engine)), `write ${failAt}, step ${step}`).toBe(
+            formatState(model),
+          );
         }
         await engine.close();
-        const again = await open(hashlogModule, dir, { settings });
-        expect(state(await contents(again)), `write ${failAt}`).toBe(state(model));
-        await again.close();
+        const reopened = await open(hashlogModule, dir, { settings });
+        expect(formatState(await readContents(reopened)), `write ${failAt}`).toBe(
+          formatState(model),
+        );
+        await reopened.close();
       });
     }
   });
@@ -112,24 +125,24 @@ describe("the hot tail of the log", () => {
       const large = { segmentSizeBytes: 1024 * 1024 };
       const engine = await open(hashlogModule, dir, { settings: large, cacheBytes });
       const count = 8000;
-      for (let i = 0; i < count; i++) await engine.put(bytes(`key${i}`), bytes(value(i)));
-      const hitsOf = async (from: number, to: number) => {
+      for (let i = 0; i < count; i++) await engine.put(bytes(`key${i}`), bytes(makeValue(i)));
+      const countHits = async (from: number, to: number) => {
         const before = engine.stats().cacheHits!;
         for (let i = from; i < to; i++) {
-          expect(text(await engine.get(bytes(`key${i}`)))).toBe(value(i));
+          expect(text(await engine.get(bytes(`key${i}`)))).toBe(makeValue(i));
         }
         return engine.stats().cacheHits! - before;
       };
-      expect(await hitsOf(count - 2000, count)).toBe(2000);
-      expect(await hitsOf(0, 2000)).toBe(0);
+      expect(await countHits(count - 2000, count)).toBe(2000);
+      expect(await countHits(0, 2000)).toBe(0);
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(cacheBytes + 128 * 1024);
       await engine.compact();
       expect(
-        await hitsOf(count - 2000, count),
+        await countHits(count - 2000, count),
         "records that a merge moved are not in the tail",
       ).toBe(0);
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(2 * 128 * 1024);
-      expect((await contents(engine)).size).toBe(count);
+      expect((await readContents(engine)).size).toBe(count);
       await engine.close();
     });
   });
@@ -139,24 +152,24 @@ describe("the hot tail of the log", () => {
       const [count, cacheBytes] = [8000, 8 * 1024 * 1024];
       const segments = { segmentSizeBytes: 256 * 1024 };
       const engine = await open(hashlogModule, dir, { settings: segments, cacheBytes });
-      const missesOfAll = async (round: number) => {
+      const countMisses = async (round: number) => {
         const before = engine.stats().cacheMisses!;
         for (let i = 0; i < count; i++) {
-          expect(text(await engine.get(bytes(`key${i}`)))).toBe(value(round * count + i));
+          expect(text(await engine.get(bytes(`key${i}`)))).toBe(makeValue(round * count + i));
         }
         return engine.stats().cacheMisses! - before;
       };
       for (let i = 0; i < 4 * count; i++)
-        await engine.put(bytes(`key${i % count}`), bytes(value(i)));
+        await engine.put(bytes(`key${i % count}`), bytes(makeValue(i)));
       expect(engine.stats().bytesWritten!.merge).toBeGreaterThan(0);
-      expect(await missesOfAll(3)).toBe(0);
+      expect(await countMisses(3)).toBe(0);
       await engine.compact();
-      expect(await missesOfAll(3), "after a compaction").toBe(0);
+      expect(await countMisses(3), "after a compaction").toBe(0);
       // New writes need the space, so they evict the moved records.
-      const more = 100_000;
-      for (let i = 0; i < more; i++) await engine.put(bytes(`more${i}`), bytes(value(i)));
+      const extraKeys = 100_000;
+      for (let i = 0; i < extraKeys; i++) await engine.put(bytes(`more${i}`), bytes(makeValue(i)));
       expect(engine.stats().memoryBytes!.tail).toBeLessThanOrEqual(cacheBytes + 1024 * 1024);
-      expect(await missesOfAll(3)).toBe(count);
+      expect(await countMisses(3)).toBe(count);
       await engine.close();
     });
   });
@@ -173,25 +186,25 @@ async function writeRandomly(
     model.delete(key);
     await engine.delete(bytes(key));
   } else if (random(8) === 0) {
-    model.set(key, value(number)).set("both", value(number));
-    const batch = new WriteBatch().put(bytes(key), bytes(value(number)));
-    await engine.batch(batch.put(bytes("both"), bytes(value(number))));
+    model.set(key, makeValue(number)).set("both", makeValue(number));
+    const batch = new WriteBatch().put(bytes(key), bytes(makeValue(number)));
+    await engine.batch(batch.put(bytes("both"), bytes(makeValue(number))));
   } else {
-    model.set(key, value(number));
-    await engine.put(bytes(key), bytes(value(number)));
+    model.set(key, makeValue(number));
+    await engine.put(bytes(key), bytes(makeValue(number)));
   }
 }
 
-async function killedAt(
+async function runWithKill(
   durability: Durability,
   crashAt: number,
   partial: number,
 ): Promise<{ operations: number; torn: number }> {
   return await inTempDir(async (dir) => {
     const fileSystem = new FaultyFileSystem({ crashAt, partial });
-    const states = [state(new Map())];
+    const states = [formatState(new Map())];
     let acknowledged = 0;
-    const random = seeded(5);
+    const random = createXorshift(5);
     const model = new Map<string, string>();
     const options = { durability, settings, fileSystem, writeGrouping: "tick" } as const;
     try {
@@ -200,7 +213,7 @@ async function killedAt(
         const group: Promise<void>[] = [];
         for (let i = 0; i < 12; i++) {
           group.push(writeRandomly(engine, random, number + i, model));
-          states.push(state(model));
+          states.push(formatState(model));
         }
         await Promise.all(group);
         acknowledged = states.length - 1;
@@ -210,16 +223,17 @@ async function killedAt(
     } catch (error) {
       if (!fileSystem.crashed) throw error;
     }
-    fileSystem.bury();
-    const what =
+    fileSystem.simulateExit();
+    const label =
       `${durability}, killed at operation ${crashAt}, with ` + `${partial} of it written, seed 5`;
     const engine = await open(hashlogModule, dir, { durability, settings });
-    const found = states.lastIndexOf(state(await contents(engine)));
-    expect(found, `${what}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
-    const promised = durability === "memory" ? 0 : acknowledged;
-    expect(found, `${what}: the state must include all acknowledged writes`).toBeGreaterThanOrEqual(
-      promised,
-    );
+    const found = states.lastIndexOf(formatState(await readContents(engine)));
+    expect(found, `${label}: the state must be a prefix of the writes`).toBeGreaterThanOrEqual(0);
+    const guaranteed = durability === "memory" ? 0 : acknowledged;
+    expect(
+      found,
+      `${label}: the state must include all acknowledged writes`,
+    ).toBeGreaterThanOrEqual(guaranteed);
     const torn = Number(Number(engine.stats().recovery!.tornBytes) > 0);
     await engine.close();
     return { operations: fileSystem.operations, torn };

@@ -6,10 +6,18 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  createXorshift,
+  getSmallFileSettings,
+  inTempDir,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
 /** Only `compact` merges here; automatic merges are tested in auto-merge.test.ts. */
-const settings = { ...smallFiles(hashlogModule), autoMerge: false };
+const settings = { ...getSmallFileSettings(hashlogModule), autoMerge: false };
 const filler = "f".repeat(1500);
 
 describe("a merge", () => {
@@ -23,7 +31,7 @@ describe("a merge", () => {
       expect(fs.readdirSync(dir).filter((name) => name.endsWith(".log")).length).toBe(
         engine.stats().files,
       );
-      expect((await contents(engine)).size).toBe(20);
+      expect((await readContents(engine)).size).toBe(20);
       await engine.close();
     });
   });
@@ -32,7 +40,7 @@ describe("a merge", () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings, writeGrouping: "tick" });
       const model = new Map<string, string>();
-      const random = seeded(3);
+      const random = createXorshift(3);
       const write = async (step: number) => {
         const key = `key${random(400)}`;
         if (random(5) === 0) {
@@ -48,21 +56,21 @@ describe("a merge", () => {
       const merged = engine.compact().finally(() => {
         merging = false;
       });
-      let during = 0;
-      for (; merging && during < 20_000; during++) {
-        await write(1000 + during);
+      let concurrentWrites = 0;
+      for (; merging && concurrentWrites < 20_000; concurrentWrites++) {
+        await write(1000 + concurrentWrites);
         // A sync waits for the device, which gives the merge's reads time to complete.
-        if (during % 50 === 0) await engine.flush();
+        if (concurrentWrites % 50 === 0) await engine.flush();
       }
       await merged;
-      expect(during).toBeGreaterThan(10);
-      expect(await contents(engine)).toEqual(model);
+      expect(concurrentWrites).toBeGreaterThan(10);
+      expect(await readContents(engine)).toEqual(model);
       await engine.compact();
-      expect(await contents(engine)).toEqual(model);
+      expect(await readContents(engine)).toEqual(model);
       await engine.close();
-      const again = await open(hashlogModule, dir, { settings });
-      expect(await contents(again)).toEqual(model);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(await readContents(reopened)).toEqual(model);
+      await reopened.close();
     });
   });
 
@@ -87,10 +95,10 @@ describe("a merge", () => {
       expect(await engine.get(bytes(key(4)))).toBeUndefined();
       expect(text(await engine.get(bytes(key(8))))).toBe(`old8${filler}`);
       await engine.close();
-      const again = await open(hashlogModule, dir, { settings });
-      expect(text(await again.get(bytes(key(0))))).toBe("written meanwhile");
-      expect(await again.get(bytes(key(4)))).toBeUndefined();
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(text(await reopened.get(bytes(key(0))))).toBe("written meanwhile");
+      expect(await reopened.get(bytes(key(4)))).toBeUndefined();
+      await reopened.close();
     });
   });
 
@@ -116,7 +124,7 @@ describe("a merge", () => {
       const pinned = fs.readdirSync(dir).length;
       snapshot.close();
       expect(fs.readdirSync(dir).length).toBeLessThan(pinned);
-      expect((await contents(engine)).size).toBe(450);
+      expect((await readContents(engine)).size).toBe(450);
       await engine.close();
     });
   });
@@ -130,11 +138,11 @@ describe("a merge", () => {
       for (let i = 0; i < 60; i++) await engine.put(bytes("other"), bytes(`${i}${filler}`));
       engine.snapshot();
       await engine.compact();
-      fileSystem.bury();
+      fileSystem.simulateExit();
       expect(fs.readdirSync(dir).filter((name) => name.endsWith(".log")).length).toBeGreaterThan(2);
-      const again = await open(hashlogModule, dir, { settings });
-      expect([...(await contents(again)).keys()]).toEqual(["other"]);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect([...(await readContents(reopened)).keys()]).toEqual(["other"]);
+      await reopened.close();
     });
   });
 
@@ -157,10 +165,10 @@ describe("a merge", () => {
       for (const name of fs.readdirSync(dir)) {
         if (name.endsWith(".hint")) fs.rmSync(path.join(dir, name));
       }
-      const again = await open(hashlogModule, dir, { settings });
-      expect(await again.get(bytes("victim"))).toBeUndefined();
-      expect((await contents(again)).size).toBe(100);
-      await again.close();
+      const reopened = await open(hashlogModule, dir, { settings });
+      expect(await reopened.get(bytes("victim"))).toBeUndefined();
+      expect((await readContents(reopened)).size).toBe(100);
+      await reopened.close();
     });
   });
 });

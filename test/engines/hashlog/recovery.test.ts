@@ -8,14 +8,14 @@ import { createLogFile, LOG_HEADER_BYTES } from "../../../engines/storage/log-fi
 import { writeManifest } from "../../../engines/storage/manifest.ts";
 import { createRecordBuffer, encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open } from "../support/stores.ts";
+import { bytes, inTempDir, open, readContents } from "../support/stores.ts";
 
 describe("recovery", () => {
   it("keeps the record with the higher sequence number, whichever file it is in", async () => {
     await inTempDir(async (dir) => {
       const fileSystem = new FaultyFileSystem();
       claimFolder(fileSystem, dir, { engine: "hashlog", format: 1 }, false).release();
-      const write = (id: number, records: [RecordKind, number, string, string][]) => {
+      const writeSegment = (id: number, records: [RecordKind, number, string, string][]) => {
         const file = createLogFile(fileSystem, getSegmentPath(dir, id), id, "os");
         const buffer = createRecordBuffer(4096);
         let at = LOG_HEADER_BYTES;
@@ -37,26 +37,26 @@ describe("recovery", () => {
         file.closeSync();
         return { name: formatSegmentName(id), sizeBytes: at };
       };
-      const newer = write(2, [
+      const newer = writeSegment(2, [
         [RecordKind.put, 20, "overwritten", "new"],
         [RecordKind.delete, 21, "deleted", ""],
       ]);
-      const older = write(1, [
+      const older = writeSegment(1, [
         [RecordKind.put, 10, "overwritten", "old"],
         [RecordKind.put, 11, "deleted", "old"],
         [RecordKind.put, 12, "kept", "old"],
       ]);
       writeManifest(fileSystem, dir, [newer, older]);
       const engine = await open(hashlogModule, dir);
-      expect([...(await contents(engine))]).toEqual([
+      expect([...(await readContents(engine))]).toEqual([
         ["kept", "old"],
         ["overwritten", "new"],
       ]);
       await engine.put(bytes("deleted"), bytes("again"));
       await engine.close();
-      const again = await open(hashlogModule, dir);
-      expect((await contents(again)).get("deleted")).toBe("again");
-      await again.close();
+      const reopened = await open(hashlogModule, dir);
+      expect((await readContents(reopened)).get("deleted")).toBe("again");
+      await reopened.close();
     });
   });
 });

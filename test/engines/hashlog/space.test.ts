@@ -7,19 +7,26 @@ import type { Engine, EngineEvent } from "../../../engines/engine.ts";
 import { hashlogModule } from "../../../engines/hashlog/hashlog.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, smallFiles } from "../support/stores.ts";
+import {
+  bytes,
+  createXorshift,
+  getSmallFileSettings,
+  inTempDir,
+  open,
+  readContents,
+} from "../support/stores.ts";
 
-const settings = smallFiles(hashlogModule);
+const settings = getSmallFileSettings(hashlogModule);
 const KEYS = 3000;
-const value = (i: number) => bytes(`${i}:${"v".repeat(380 + (i % 40))}`);
-const key = (i: number) => bytes(`key${String(i).padStart(6, "0")}`);
+const makeValue = (i: number) => bytes(`${i}:${"v".repeat(380 + (i % 40))}`);
+const makeKey = (i: number) => bytes(`key${String(i).padStart(6, "0")}`);
 
 /** Returns the index of the key that is written at a step. */
 type Order = (step: number) => number;
 
-function orders(): [string, Order][] {
-  const random = seeded(11);
-  const skewed = seeded(12);
+function listOrders(): [string, Order][] {
+  const random = createXorshift(11);
+  const skewed = createXorshift(12);
   return [
     ["in random order", () => random(KEYS)],
     ["in key order, repeatedly", (step) => step % KEYS],
@@ -31,11 +38,11 @@ function orders(): [string, Order][] {
 }
 
 async function fill(engine: Engine): Promise<void> {
-  for (let i = 0; i < KEYS; i++) await engine.put(key(i), value(i));
+  for (let i = 0; i < KEYS; i++) await engine.put(makeKey(i), makeValue(i));
 }
 
 describe("space amplification", () => {
-  it.each(orders())("stays at most 1.5 when overwritten %s", async (_name, order) => {
+  it.each(listOrders())("stays at most 1.5 when overwritten %s", async (_name, order) => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       await fill(engine);
@@ -43,7 +50,7 @@ describe("space amplification", () => {
       let highest = 0;
       for (let step = 0; step < 8 * KEYS; step++) {
         const i = order(step);
-        void engine.put(key(i), value(step));
+        void engine.put(makeKey(i), makeValue(step));
         newest.set(`key${String(i).padStart(6, "0")}`, `${step}:`);
         if (step % 20 === 0) highest = Math.max(highest, engine.stats().spaceAmplification!);
       }
@@ -51,7 +58,7 @@ describe("space amplification", () => {
       const stats = engine.stats();
       expect(stats.recovery?.mergeFailure).toBeUndefined();
       expect(stats.writeAmplification).toBeLessThan(4.5);
-      const found = await contents(engine);
+      const found = await readContents(engine);
       expect(found.size).toBe(KEYS);
       for (const [name, start] of newest) expect(found.get(name)?.startsWith(start)).toBe(true);
       await engine.close();
@@ -82,11 +89,12 @@ describe("space amplification", () => {
         settings: { ...settings, autoMerge: false },
       });
       await fill(manual);
-      for (let step = 0; step < 4 * KEYS; step++) void manual.put(key(step % KEYS), value(step));
+      for (let step = 0; step < 4 * KEYS; step++)
+        void manual.put(makeKey(step % KEYS), makeValue(step));
       expect(manual.stats().spaceAmplification).toBeGreaterThan(4);
       await manual.close();
       const engine = await open(hashlogModule, dir, { settings });
-      for (let step = 0; step < KEYS; step++) void engine.put(key(step), value(step));
+      for (let step = 0; step < KEYS; step++) void engine.put(makeKey(step), makeValue(step));
       expect(engine.stats().spaceAmplification).toBeLessThanOrEqual(1.5);
       await engine.close();
     });
@@ -101,8 +109,9 @@ describe("space amplification", () => {
         completeOptions({ dir, fileSystem, settings, onEvent }),
       );
       await fill(engine);
-      const random = seeded(5);
-      for (let step = 0; step < 2 * KEYS; step++) void engine.put(key(random(KEYS)), value(step));
+      const random = createXorshift(5);
+      for (let step = 0; step < 2 * KEYS; step++)
+        void engine.put(makeKey(random(KEYS)), makeValue(step));
       await engine.compact();
       await engine.close();
       const merges = events.filter((event) => event.kind === "merge");

@@ -53,7 +53,7 @@ class TestStore {
   }
 
   /** Merges the given segments, and returns the sequence numbers of the surviving tombstones. */
-  tombstonesAfterMerge(victims: readonly Segment[]): number[] {
+  mergeAndListTombstones(inputs: readonly Segment[]): number[] {
     const { options, table, versions } = this;
     const { sizeBytes, id, file } = this.#active!;
     const writer = new LogWriter({
@@ -77,10 +77,10 @@ class TestStore {
       count: () => {},
     };
     const before = new Set(table.listed);
-    const job = new MergeJob(store, victims, 1024 * 1024);
+    const job = new MergeJob(store, inputs, 1024 * 1024);
     for (let step = 0; step < 20 && !job.isDone; step++) job.step(100, false);
     expect(job.isDone).toBe(true);
-    expect(table.listed.some((segment) => victims.includes(segment))).toBe(false);
+    expect(table.listed.some((segment) => inputs.includes(segment))).toBe(false);
     const kept: number[] = [];
     for (const output of table.listed.filter((segment) => !before.has(segment))) {
       const { sizeBytes: provenBytes } = output;
@@ -130,12 +130,12 @@ describe("tombstones in a merge", () => {
       [1],
       [20, 21],
     ],
-  ])("%s", async (_name, segments, victims, expected) => {
+  ])("%s", async (_name, segments, inputs, expected) => {
     await inTempDir(async (dir) => {
       const store = new TestStore(dir);
       const listed = segments.map((records) => store.add(records));
       store.add([[put, 1000, "active"]]);
-      expect(store.tombstonesAfterMerge(victims.map((i) => listed[i]!))).toEqual(expected);
+      expect(store.mergeAndListTombstones(inputs.map((i) => listed[i]!))).toEqual(expected);
     });
   });
 });

@@ -10,7 +10,7 @@ import type { Engine, EngineModule, EngineOptions } from "../../../engines/engin
 import { RingbenchLevel } from "../../../engines/level/level.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
+import { captureLevelError, LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 type Call = (db: RingbenchLevel) => Promise<unknown>;
 
@@ -66,11 +66,11 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
       }
       await db.close();
       for (const iterator of iterators) {
-        const error = await failure(() => iterator.next());
+        const error = await captureLevelError(() => iterator.next());
         expect(error.code).toBe("LEVEL_ITERATOR_NOT_OPEN");
       }
       await db.open();
-      const error = await failure(() => db.get("0", { snapshot }));
+      const error = await captureLevelError(() => db.get("0", { snapshot }));
       expect(error.code).toBe("LEVEL_SNAPSHOT_NOT_OPEN");
     });
   });
@@ -100,7 +100,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
     await withLevel(engine, {}, async (db) => {
       await fill(db, 5000);
       const iterator = db.iterator();
-      const reading = failure(async () => {
+      const reading = captureLevelError(async () => {
         for (;;) {
           if ((await iterator.next()) === undefined) iterator.seek("0");
         }
@@ -113,7 +113,7 @@ describe.each(LEVEL_ENGINES)("close() of a database on %s", (engine) => {
   it("works after garbage collection during an iteration, a batch and a clear", async () => {
     setFlagsFromString("--expose-gc");
     const collectGarbage = runInNewContext("gc") as () => void;
-    const iterator = await unreferenced(engine);
+    const iterator = await createOrphanIterator(engine);
     collectGarbage();
     expect(await iterator.nextv(2000)).toHaveLength(1000);
     const { db } = iterator;
@@ -136,9 +136,9 @@ async function countSnapshots(
   let count = 0;
   const open = async (options: EngineOptions): Promise<Engine> => {
     const engine = await module.open(options);
-    const take = engine.snapshot.bind(engine);
+    const takeSnapshot = engine.snapshot.bind(engine);
     engine.snapshot = () => {
-      const snapshot = take();
+      const snapshot = takeSnapshot();
       const close = snapshot.close.bind(snapshot);
       count++;
       snapshot.close = () => {
@@ -153,7 +153,7 @@ async function countSnapshots(
 }
 
 /** Returns an iterator that holds the only reference to its database. */
-async function unreferenced(
+async function createOrphanIterator(
   engine: string,
 ): Promise<AbstractIterator<RingbenchLevel, string, string>> {
   const db = new RingbenchLevel("level", { engine, fileSystem: new MemoryFileSystem() });

@@ -31,12 +31,12 @@ export async function withLevel<T, K = string, V = string>(
 }
 
 /** Expects the database to fail to open, and returns the cause that abstract-level reports. */
-export async function openFailure(
+export async function expectOpenFailure(
   location: string,
   options: RingbenchLevelOptions<string, string>,
 ): Promise<LevelError> {
   const db = new RingbenchLevel(location, options);
-  const error = await failure(() => db.open());
+  const error = await captureLevelError(() => db.open());
   expect(error.code).toBe("LEVEL_DATABASE_NOT_OPEN");
   expect(error.cause).toBeInstanceOf(LevelError);
   await db.close();
@@ -44,7 +44,7 @@ export async function openFailure(
 }
 
 /** Returns the error that `run` throws, and fails the test if it does not throw. */
-export async function failure(run: () => unknown): Promise<LevelError> {
+export async function captureLevelError(run: () => unknown): Promise<LevelError> {
   try {
     await run();
   } catch (error) {

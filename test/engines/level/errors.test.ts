@@ -7,7 +7,7 @@ import { RingbenchLevel } from "../../../engines/level/level.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { inTempDir } from "../support/stores.ts";
-import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
+import { captureLevelError, LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 const LOCATION = path.resolve("level");
 
@@ -19,7 +19,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     await db.close();
     const damaged = new MemoryFileSystem(flipBit(fileSystem.files(), "value to be found"));
     const broken = new RingbenchLevel(LOCATION, { engine, fileSystem: damaged });
-    const error = await failure(async () => {
+    const error = await captureLevelError(async () => {
       await broken.open();
       await broken.get("key");
     });
@@ -55,7 +55,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
         () => db.batch().put("good", "1").put(longKey, "1").write(),
       ];
       for (const call of keyCalls) {
-        expect(await failure(call)).toMatchObject({
+        expect(await captureLevelError(call)).toMatchObject({
           code: "LEVEL_INVALID_KEY",
           cause: { code: "ENGINE_LIMIT" },
         });
@@ -66,7 +66,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
         () => db.batch().put("good", "1").put("k", longValue, binary).write(),
       ];
       for (const call of valueCalls) {
-        expect(await failure(call)).toMatchObject({
+        expect(await captureLevelError(call)).toMatchObject({
           code: "LEVEL_INVALID_VALUE",
           cause: { code: "ENGINE_LIMIT" },
         });
@@ -83,7 +83,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
       await db.put("before", "1");
       fileSystem.failNext("write", "ENOSPC");
-      const error = await failure(() => db.put("refused", "1"));
+      const error = await captureLevelError(() => db.put("refused", "1"));
       expect(error).toMatchObject({ code: "LEVEL_IO_ERROR", cause: { code: "ENGINE_NO_SPACE" } });
       await db.put("after", "1");
       expect(await db.keys().all()).toEqual(["after", "before"]);
@@ -97,9 +97,11 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
       const db = new RingbenchLevel(path.join(dir, "data"), { engine, fileSystem });
       await db.put("before", "1", { sync: true });
       fileSystem.failNext("sync", "EIO");
-      const error = await failure(() => db.put("refused", "1", { sync: true }));
+      const error = await captureLevelError(() => db.put("refused", "1", { sync: true }));
       expect(["LEVEL_IO_ERROR", "LEVEL_READONLY"]).toContain(error.code);
-      expect(await failure(() => db.put("next", "1"))).toMatchObject({ code: "LEVEL_READONLY" });
+      expect(await captureLevelError(() => db.put("next", "1"))).toMatchObject({
+        code: "LEVEL_READONLY",
+      });
       expect(await db.get("before")).toBe("1");
       await db.close().catch(() => db.close());
       expect(db.status).toBe("closed");
@@ -114,15 +116,15 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
     await withLevel(engine, {}, async (db) => {
       await withLevel(engine, {}, async (other) => {
         const snapshot = other.snapshot();
-        const stranger = { ref() {}, unref() {} } as never;
-        for (const given of [snapshot, stranger]) {
+        const fakeSnapshot = { ref() {}, unref() {} } as never;
+        for (const foreign of [snapshot, fakeSnapshot]) {
           const reads = [
-            () => db.get("a", { snapshot: given }),
-            () => db.iterator({ snapshot: given }).next(),
-            () => db.clear({ snapshot: given }),
+            () => db.get("a", { snapshot: foreign }),
+            () => db.iterator({ snapshot: foreign }).next(),
+            () => db.clear({ snapshot: foreign }),
           ];
           for (const read of reads) {
-            expect(await failure(read)).toMatchObject({ code: "LEVEL_NOT_SUPPORTED" });
+            expect(await captureLevelError(read)).toMatchObject({ code: "LEVEL_NOT_SUPPORTED" });
           }
         }
       });

@@ -20,13 +20,13 @@ describe.each(LEVEL_ENGINES)("an iterator on %s", (engine) => {
   test("stops after the item that exceeds highWaterMarkBytes", async () => {
     await withLevel(engine, {}, async (db) => {
       for (const key of "abcde") await db.put(key, "x".repeat(10_000));
-      const mark = (highWaterMarkBytes: number) => ({ highWaterMarkBytes }) as object;
+      const withHighWaterMark = (highWaterMarkBytes: number) => ({ highWaterMarkBytes }) as object;
       expect(await listPageSizes(db.iterator())).toEqual([2, 2, 1]);
-      expect(await listPageSizes(db.iterator(mark(0)))).toEqual([1, 1, 1, 1, 1]);
-      expect(await listPageSizes(db.iterator(mark(20_001)))).toEqual([2, 2, 1]);
-      expect(await listPageSizes(db.values(mark(20_001)))).toEqual([3, 2]);
-      expect(await listPageSizes(db.keys(mark(3)))).toEqual([4, 1]);
-      expect(await db.iterator(mark(0)).all()).toHaveLength(5);
+      expect(await listPageSizes(db.iterator(withHighWaterMark(0)))).toEqual([1, 1, 1, 1, 1]);
+      expect(await listPageSizes(db.iterator(withHighWaterMark(20_001)))).toEqual([2, 2, 1]);
+      expect(await listPageSizes(db.values(withHighWaterMark(20_001)))).toEqual([3, 2]);
+      expect(await listPageSizes(db.keys(withHighWaterMark(3)))).toEqual([4, 1]);
+      expect(await db.iterator(withHighWaterMark(0)).all()).toHaveLength(5);
     });
   });
 });

@@ -9,7 +9,7 @@ import type { EngineError } from "../../../engines/errors.ts";
 import { LevelError, RingbenchLevel } from "../../../engines/level/level.ts";
 import { loadEngine } from "../../../engines/registry.ts";
 import { inTempDir } from "../support/stores.ts";
-import { LEVEL_ENGINES, openFailure } from "./databases.ts";
+import { expectOpenFailure, LEVEL_ENGINES } from "./databases.ts";
 
 const NOT_OPEN = "LEVEL_DATABASE_NOT_OPEN";
 
@@ -20,19 +20,19 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       const db = new RingbenchLevel(location, { engine });
       await db.put("a", "1");
       await db.close();
-      const again = new RingbenchLevel(location, { engine, createIfMissing: false });
-      expect(await again.get("a")).toBe("1");
-      expect(again.location).toBe(location);
-      expect(again.engine.name).toBe(engine);
-      await again.close();
-      expect(() => again.engine).toThrow(expect.objectContaining({ code: NOT_OPEN }));
+      const reopened = new RingbenchLevel(location, { engine, createIfMissing: false });
+      expect(await reopened.get("a")).toBe("1");
+      expect(reopened.location).toBe(location);
+      expect(reopened.engine.name).toBe(engine);
+      await reopened.close();
+      expect(() => reopened.engine).toThrow(expect.objectContaining({ code: NOT_OPEN }));
     });
   });
 
   it("creates nothing if createIfMissing is false", async () => {
     await inTempDir(async (dir) => {
       const location = path.join(dir, "above", "data");
-      const cause = await openFailure(location, { engine, createIfMissing: false });
+      const cause = await expectOpenFailure(location, { engine, createIfMissing: false });
       expect(cause.code).toBe("LEVEL_DATABASE_NOT_FOUND");
       expect(cause.message).toContain(location);
       expect((cause.cause as EngineError).code).toBe("ENGINE_NOT_FOUND");
@@ -46,10 +46,10 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       const first = new RingbenchLevel(location, { engine, errorIfExists: true });
       await first.put("a", "1");
       await first.close();
-      const before = digest(location);
-      const cause = await openFailure(location, { engine, errorIfExists: true });
+      const before = readFolder(location);
+      const cause = await expectOpenFailure(location, { engine, errorIfExists: true });
       expect(cause.code).toBe("LEVEL_DATABASE_EXISTS");
-      expect(digest(location)).toEqual(before);
+      expect(readFolder(location)).toEqual(before);
     });
   });
 
@@ -57,7 +57,7 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
     await inTempDir(async (location) => {
       const db = new RingbenchLevel(location, { engine });
       await db.open();
-      const cause = await openFailure(location, { engine });
+      const cause = await expectOpenFailure(location, { engine });
       expect(cause.code).toBe("LEVEL_LOCKED");
       expect((cause.cause as EngineError).code).toBe("ENGINE_LOCKED");
       await db.close();
@@ -87,16 +87,16 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
 
   it("passes on the engine's message for an invalid option or a foreign folder", async () => {
     await inTempDir(async (dir) => {
-      const option = await openFailure(path.join(dir, "a"), {
+      const optionError = await expectOpenFailure(path.join(dir, "a"), {
         engine,
         settings: { colour: "red" },
       });
-      expect(option.code).toBe("LEVEL_INVALID_OPTION");
-      expect(option.message).toContain("colour");
+      expect(optionError.code).toBe("LEVEL_INVALID_OPTION");
+      expect(optionError.message).toContain("colour");
       fs.writeFileSync(path.join(dir, "letter.txt"), "not ours");
-      const folder = await openFailure(dir, { engine });
-      expect(folder.code).toBe("LEVEL_WRONG_FOLDER");
-      expect(folder.message).toContain("letter.txt");
+      const folderError = await expectOpenFailure(dir, { engine });
+      expect(folderError.code).toBe("LEVEL_WRONG_FOLDER");
+      expect(folderError.message).toContain("letter.txt");
     });
   });
 });
@@ -136,7 +136,7 @@ describe("the engine option", () => {
 
   it("is rejected if the named engine is missing a required capability", async () => {
     await inTempDir(async (location) => {
-      const cause = await openFailure(location, { engine: "null" });
+      const cause = await expectOpenFailure(location, { engine: "null" });
       expect(cause.code).toBe("LEVEL_NOT_SUPPORTED");
       expect(cause.message).toContain("engine null does not support persistent");
     });
@@ -144,7 +144,7 @@ describe("the engine option", () => {
 
   it("is rejected if no engine has that name", async () => {
     await inTempDir(async (location) => {
-      const cause = await openFailure(location, { engine: "hashlgo" });
+      const cause = await expectOpenFailure(location, { engine: "hashlgo" });
       expect(cause).toBeInstanceOf(LevelError);
       expect(cause.code).toBe("LEVEL_NOT_SUPPORTED");
       expect(cause.message).toContain('unknown engine "hashlgo"; use one of hashlog');
@@ -153,7 +153,7 @@ describe("the engine option", () => {
 });
 
 /** Returns the contents of every file in the folder, in hexadecimal, by name. */
-function digest(dir: string): Record<string, string> {
+function readFolder(dir: string): Record<string, string> {
   const names = fs.readdirSync(dir).sort();
   return Object.fromEntries(
     names.map((name) => [name, fs.readFileSync(path.join(dir, name)).toString("hex")]),

@@ -33,10 +33,10 @@ describe.each(LEVEL_ENGINES)("abstract-level/test on %s", (engine) => {
       await inTempDir(async (dir) => {
         let count = 0;
         const result = await runPublishedSuite((options) => {
-          const onDisk = files === "disk" ? {} : { fileSystem: new MemoryFileSystem() };
+          const fileOptions = files === "disk" ? {} : { fileSystem: new MemoryFileSystem() };
           const location = path.join(dir, `db${count++}`);
-          const ours = { engine, durability, cacheBytes, ...onDisk };
-          return new RingbenchLevel(location, { ...ours, ...options });
+          const baseOptions = { engine, durability, cacheBytes, ...fileOptions };
+          return new RingbenchLevel(location, { ...baseOptions, ...options });
         });
         const { tests, passed, skipped, failures } = result;
         console.log(`abstract-level/test on ${engine}: ${passed} assertions in ${tests} tests`);

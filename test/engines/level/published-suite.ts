@@ -55,7 +55,7 @@ export async function runPublishedSuite(create: Factory): Promise<SuiteResult> {
     if (row.type !== "assert") return;
     if (row.skip || row.todo) skipped++;
     else if (row.ok) passed++;
-    else failures.push(describe(names.get(row.test), row));
+    else failures.push(formatFailure(names.get(row.test), row));
   });
   await once(rows, "end");
   // Sublevel tests close only the sublevel, and one test leaves a database whose close fails.
@@ -63,7 +63,7 @@ export async function runPublishedSuite(create: Factory): Promise<SuiteResult> {
   return { tests: names.size, passed, failures, skipped };
 }
 
-function describe(test: string | undefined, row: Row): string {
+function formatFailure(test: string | undefined, row: Row): string {
   const root = fileURLToPath(new URL("../../../", import.meta.url));
   const stack = row.error instanceof Error ? String(row.error.stack) : "";
   const where = stack.split("\n").find((line) => line.includes("abstract-level/test/")) ?? "";

@@ -4,7 +4,7 @@
 import type { AbstractSnapshot } from "abstract-level";
 import { describe, expect, it } from "vitest";
 import type { RingbenchLevel } from "../../../engines/level/level.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 import { LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 type Record = readonly [key: string, value: string];
@@ -21,7 +21,7 @@ const TEXTS = ["", "\u0000", "a", "zz", "ü", "€", "\u{1F600}", "\uFFFF", "key
 describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
   it.each(Array.from({ length: SEEDS }, (_, i) => i + 1))("matches the model, seed %d", (seed) =>
     withLevel(engine, { cacheBytes: 256 * 1024 }, async (db) => {
-      const run = new Run(db, seeded(seed * 7919));
+      const run = new Run(db, createXorshift(seed * 7919));
       await run.fill();
       for (let step = 0; step < STEPS; step++) await run.step(`seed ${seed}, step ${step}`);
     }),
@@ -44,7 +44,7 @@ class Run {
   async fill(): Promise<void> {
     const batch = this.#db.batch();
     for (let i = 0; i < KEYS; i += 1 + this.#random(3)) {
-      const key = numbered(i);
+      const key = formatKey(i);
       batch.put(key, `value ${i}`);
       this.#records.set(key, `value ${i}`);
     }
@@ -63,14 +63,14 @@ class Run {
   }
 
   async #put(): Promise<void> {
-    const key = this.#key();
-    const value = this.#text();
+    const key = this.#drawKey();
+    const value = this.#drawText();
     await this.#db.put(key, value, { sync: this.#random(10) === 0 });
     this.#records.set(key, value);
   }
 
   async #remove(): Promise<void> {
-    const key = this.#key();
+    const key = this.#drawKey();
     await this.#db.del(key);
     this.#records.delete(key);
   }
@@ -78,8 +78,8 @@ class Run {
   async #batch(): Promise<void> {
     const operations = Array.from({ length: this.#random(6) }, () =>
       this.#random(2) === 0
-        ? ({ type: "put", key: this.#key(), value: this.#text() } as const)
-        : ({ type: "del", key: this.#key() } as const),
+        ? ({ type: "put", key: this.#drawKey(), value: this.#drawText() } as const)
+        : ({ type: "del", key: this.#drawKey() } as const),
     );
     await this.#db.batch(operations);
     for (const operation of operations) {
@@ -89,8 +89,8 @@ class Run {
   }
 
   async #clear(): Promise<void> {
-    const query = this.#query(50);
-    const from = this.#source();
+    const query = this.#drawQuery(50);
+    const from = this.#chooseSource();
     await this.#db.clear({ ...query, ...from.options });
     for (const [key] of select(from.records, query)) this.#records.delete(key);
   }
@@ -105,8 +105,8 @@ class Run {
   }
 
   async #read(label: string): Promise<void> {
-    const { options, records } = this.#source();
-    const keys = Array.from({ length: 1 + this.#random(4) }, () => this.#key());
+    const { options, records } = this.#chooseSource();
+    const keys = Array.from({ length: 1 + this.#random(4) }, () => this.#drawKey());
     const values = keys.map((key) => records.get(key));
     expect(await this.#db.getMany(keys, options), label).toEqual(values);
     expect(await this.#db.get(keys[0]!, options), label).toBe(values[0]);
@@ -118,33 +118,34 @@ class Run {
 
   /** Iterates in steps, with seeks and writes in between, and expects the state at its creation. */
   async #iterate(label: string): Promise<void> {
-    const query = this.#query(KEYS);
-    const { options, records } = this.#source();
+    const query = this.#drawQuery(KEYS);
+    const { options, records } = this.#chooseSource();
     const frozen = new Map(records);
     const mode = (["iterator", "keys", "values"] as const)[this.#random(3)]!;
-    const given = { ...query, ...options };
+    const iteratorOptions = { ...query, ...options };
     const iterators = {
-      iterator: () => this.#db.iterator(given),
-      keys: () => this.#db.keys(given),
-      values: () => this.#db.values(given),
+      iterator: () => this.#db.iterator(iteratorOptions),
+      keys: () => this.#db.keys(iteratorOptions),
+      values: () => this.#db.values(iteratorOptions),
     };
     const iterator = iterators[mode]();
-    const inRange = (range: Query) =>
+    const listInRange = (range: Query) =>
       select(frozen, { ...range, limit: -1 }).map((record) =>
         mode === "iterator" ? record : record[mode === "keys" ? 0 : 1],
       );
-    let rest = inRange(query);
-    let left =
+    let remaining = listInRange(query);
+    let remainingLimit =
       query.limit === undefined || query.limit < 0 ? Number.POSITIVE_INFINITY : query.limit;
     for (let piece = 0; piece < 6; piece++) {
       const choice = this.#random(5);
       let got: unknown[] = [];
       let size = 1;
       if (choice === 0) {
-        const target = this.#key();
+        const target = this.#drawKey();
         iterator.seek(target);
-        if (!isWithin(target, query)) rest = [];
-        else rest = inRange({ ...query, ...(query.reverse ? upTo(target) : from(target)) });
+        if (!isWithin(target, query)) remaining = [];
+        else
+          remaining = listInRange({ ...query, ...(query.reverse ? upTo(target) : from(target)) });
         size = 0;
       } else if (choice === 1) {
         await this.#put();
@@ -156,42 +157,42 @@ class Run {
         size = 1 + this.#random(choice === 3 ? 4 : 900);
         got = await iterator.nextv(size);
       }
-      const expected = rest.slice(0, Math.min(size, left));
+      const expected = remaining.slice(0, Math.min(size, remainingLimit));
       expect(got, `${label}, ${mode} ${JSON.stringify(query)}`).toEqual(expected);
-      rest = rest.slice(expected.length);
-      left -= expected.length;
+      remaining = remaining.slice(expected.length);
+      remainingLimit -= expected.length;
     }
-    const tail = rest.slice(0, Math.min(rest.length, left));
+    const tail = remaining.slice(0, Math.min(remaining.length, remainingLimit));
     expect(await iterator.all(), `${label}, all of ${mode}`).toEqual(tail);
   }
 
   /** Chooses whether to read the current state or the snapshot. */
-  #source(): { options: { snapshot?: AbstractSnapshot }; records: Map<string, string> } {
+  #chooseSource(): { options: { snapshot?: AbstractSnapshot }; records: Map<string, string> } {
     if (this.#snapshot === undefined || this.#random(2) === 0) {
       return { options: {}, records: this.#records };
     }
     return { options: { snapshot: this.#snapshot.level }, records: this.#snapshot.records };
   }
 
-  #query(limitMax: number): Query {
+  #drawQuery(limitMax: number): Query {
     const query: Query = { reverse: this.#random(2) === 0 };
     for (const bound of ["gt", "gte", "lt", "lte"] as const) {
-      if (this.#random(4) === 0) query[bound] = this.#key();
+      if (this.#random(4) === 0) query[bound] = this.#drawKey();
     }
     if (this.#random(3) === 0) query.limit = this.#random(limitMax) - 1;
     return query;
   }
 
-  #key(): string {
-    return this.#random(4) === 0 ? this.#text() : numbered(this.#random(KEYS));
+  #drawKey(): string {
+    return this.#random(4) === 0 ? this.#drawText() : formatKey(this.#random(KEYS));
   }
 
-  #text(): string {
+  #drawText(): string {
     return `${TEXTS[this.#random(TEXTS.length)]}${TEXTS[this.#random(TEXTS.length)]}`;
   }
 }
 
-function numbered(i: number): string {
+function formatKey(i: number): string {
   return `n${String(i).padStart(4, "0")}`;
 }
 
@@ -206,11 +207,15 @@ function upTo(key: string): Range {
 /** In abstract-level, `gte` and `lte` take precedence over `gt` and `lt`. */
 function isWithin(key: string, range: Range): boolean {
   const bytes = Buffer.from(key);
-  const side = (bound: string) => Buffer.compare(bytes, Buffer.from(bound));
-  if (range.gte !== undefined ? side(range.gte) < 0 : range.gt !== undefined && side(range.gt) <= 0)
+  const compareWith = (bound: string) => Buffer.compare(bytes, Buffer.from(bound));
+  if (
+    range.gte !== undefined
+      ? compareWith(range.gte) < 0
+      : range.gt !== undefined && compareWith(range.gt) <= 0
+  )
     return false;
-  if (range.lte !== undefined) return side(range.lte) <= 0;
-  return range.lt === undefined || side(range.lt) < 0;
+  if (range.lte !== undefined) return compareWith(range.lte) <= 0;
+  return range.lt === undefined || compareWith(range.lt) < 0;
 }
 
 function select(records: ReadonlyMap<string, string>, query: Query): Record[] {

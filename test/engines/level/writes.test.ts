@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from "vitest";
 import type { RingbenchLevel } from "../../../engines/level/level.ts";
-import { failure, LEVEL_ENGINES, withLevel } from "./databases.ts";
+import { captureLevelError, LEVEL_ENGINES, withLevel } from "./databases.ts";
 
 const BINARY = { keyEncoding: "view", valueEncoding: "view" } as const;
 
@@ -110,15 +110,15 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       const batch = db.batch();
       for (let i = 0; i < 20_000; i++) batch.put(String(i), "");
       await batch.write();
-      const works: Readonly<Record<string, () => Promise<unknown>>> = {
+      const operations: Readonly<Record<string, () => Promise<unknown>>> = {
         "for await": async () => {
           for await (const _ of db.iterator());
         },
         all: () => db.keys().all(),
         clear: () => db.clear(),
       };
-      for (const [name, work] of Object.entries(works)) {
-        expect(await countTurns(work), name).toBeGreaterThan(10);
+      for (const [name, work] of Object.entries(operations)) {
+        expect(await countTicks(work), name).toBeGreaterThan(10);
       }
     });
   });
@@ -130,10 +130,12 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       const before = db.engine.stats().diskBytes!;
       await db.compactRange("0", "9");
       expect(db.engine.stats().diskBytes).toBeLessThan(before / 10);
-      const missing = db.compactRange as (start: string) => Promise<void>;
-      expect(await failure(() => missing.call(db, "0"))).toBeInstanceOf(TypeError);
+      const compactWithoutEnd = db.compactRange as (start: string) => Promise<void>;
+      expect(await captureLevelError(() => compactWithoutEnd.call(db, "0"))).toBeInstanceOf(
+        TypeError,
+      );
       await db.close();
-      const closed = await failure(() => db.compactRange("0", "9"));
+      const closed = await captureLevelError(() => db.compactRange("0", "9"));
       expect(closed.code).toBe("LEVEL_DATABASE_NOT_OPEN");
       const opening = db.open();
       await db.compactRange("0", "9");
@@ -143,16 +145,16 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
 });
 
 /** Counts the event-loop ticks that pass while the work runs. */
-async function countTurns(work: () => Promise<unknown>): Promise<number> {
+async function countTicks(work: () => Promise<unknown>): Promise<number> {
   const { port1, port2 } = new MessageChannel();
-  let turns = 0;
+  let ticks = 0;
   port2.onmessage = () => {
-    turns++;
+    ticks++;
     port1.postMessage(0);
   };
   port1.postMessage(0);
   await work();
   port2.onmessage = null;
   port1.close();
-  return turns;
+  return ticks;
 }

@@ -13,14 +13,14 @@ const IDLE = { level0Tables: 0, spareUsage: 0, isCompacting: false };
 const SLOW = { level0Tables: 12, spareUsage: 0, isCompacting: true };
 const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };
 
-interface Valve {
+interface Fixture {
   readonly pressure: BackPressure;
   readonly clock: { now(): number; time: number };
   /** The stall events that were reported. */
   readonly events: string[];
 }
 
-function valve(): Valve {
+function createFixture(): Fixture {
   const clock = { time: 1000, now: () => clock.time };
   const events: string[] = [];
   const onEvent = ({ kind, phase, id }: EngineEvent) => void events.push(`${kind} ${phase} ${id}`);
@@ -29,21 +29,21 @@ function valve(): Valve {
   return { pressure: new BackPressure(options, () => ++lastId, 11), clock, events };
 }
 
-function firstKey(batch: Batch): string {
+function getBatchKey(batch: Batch): string {
   let key = "";
-  batch.forEach((each) => {
-    key = text(each)!;
+  batch.forEach((keyBytes) => {
+    key = text(keyBytes)!;
   });
   return key;
 }
 
-function waitFor(pressure: BackPressure, key: string): Promise<void> {
+function enqueuePut(pressure: BackPressure, key: string): Promise<void> {
   return pressure.wait((batch: WriteBatch) => batch.put(bytes(key), bytes("v")));
 }
 
 describe("back-pressure", () => {
   it("admits every write while the compaction backlog is small", () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     pressure.update(IDLE);
     expect(pressure.tryAdmit(2 ** 30)).toBe(true);
     pressure.update({ ...SLOW, isCompacting: false });
@@ -51,24 +51,24 @@ describe("back-pressure", () => {
   });
 
   it("admits a fraction of the compacted bytes while it throttles", () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     for (const gauges of [SLOW, { ...IDLE, spareUsage: 0.55, isCompacting: true }]) {
       pressure.update(IDLE);
       pressure.update(gauges);
       let admitted = 0;
-      let worked = 0;
+      let compactedBytes = 0;
       for (let step = 0; step < 1000; step++) {
         pressure.credit(10_000);
-        worked += 10_000;
+        compactedBytes += 10_000;
         while (pressure.tryAdmit(100)) admitted += 100;
       }
-      expect(admitted).toBeGreaterThan(worked / 8);
-      expect(admitted).toBeLessThan(worked / 2);
+      expect(admitted).toBeGreaterThan(compactedBytes / 8);
+      expect(admitted).toBeLessThan(compactedBytes / 2);
     }
   });
 
   it("admits less as space usage grows, but never nothing", () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     const admitted = [0.3, 0.35, 0.4, 0.45, 0.55, 0.6, 2].map((spareUsage) => {
       pressure.update({ ...IDLE, spareUsage, isCompacting: true });
       let bytes = 0;
@@ -79,11 +79,11 @@ describe("back-pressure", () => {
       return bytes / 10_000_000;
     });
     const expected = [1, 1, 0.8, 0.6, 0.2, 1 / 32, 1 / 32];
-    for (const [i, share] of expected.entries()) expect(admitted[i]).toBeCloseTo(share, 2);
+    for (const [i, fraction] of expected.entries()) expect(admitted[i]).toBeCloseTo(fraction, 2);
   });
 
   it("does not accumulate unlimited credit", () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     pressure.update(SLOW);
     for (let step = 0; step < 1000; step++) pressure.credit(10_000);
     let admitted = 0;
@@ -92,7 +92,7 @@ describe("back-pressure", () => {
   });
 
   it("stops writes when level 0 has too many tables, regardless of credit", () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     pressure.update(SLOW);
     pressure.credit(10_000);
     pressure.update(STOP);
@@ -103,22 +103,24 @@ describe("back-pressure", () => {
   });
 
   it("resumes waiting writes in order, and counts their stall time once", async () => {
-    const { pressure, clock, events } = valve();
+    const { pressure, clock, events } = createFixture();
     pressure.update(STOP);
     const done: string[] = [];
-    const waits = ["a", "b", "c"].map((key) => waitFor(pressure, key).then(() => done.push(key)));
+    const waits = ["a", "b", "c"].map((key) =>
+      enqueuePut(pressure, key).then(() => done.push(key)),
+    );
     expect(pressure.hasWaiting).toBe(true);
     clock.time += 500;
     const written: string[] = [];
     pressure.resume((batch) => {
       if (written.length === 2) return "wait";
-      written.push(firstKey(batch));
+      written.push(getBatchKey(batch));
       return undefined;
     });
     expect(pressure.hasWaiting).toBe(true);
     clock.time += 300;
     pressure.resume((batch) => {
-      written.push(firstKey(batch));
+      written.push(getBatchKey(batch));
       return Promise.resolve();
     });
     await Promise.all(waits);
@@ -129,10 +131,12 @@ describe("back-pressure", () => {
   });
 
   it("rejects only the write that failed, and continues with the next", async () => {
-    const { pressure } = valve();
-    const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
+    const { pressure } = createFixture();
+    const results = ["a", "b"].map((key) =>
+      enqueuePut(pressure, key).catch((error: Error) => error),
+    );
     pressure.resume((batch) => {
-      if (firstKey(batch) === "a") throw new EngineError("ENGINE_NO_SPACE", "full");
+      if (getBatchKey(batch) === "a") throw new EngineError("ENGINE_NO_SPACE", "full");
       return undefined;
     });
     expect(await results[0]).toMatchObject({ code: "ENGINE_NO_SPACE" });
@@ -140,8 +144,10 @@ describe("back-pressure", () => {
   });
 
   it("rejects all waiting writes when the background work fails", async () => {
-    const { pressure, clock } = valve();
-    const results = ["a", "b"].map((key) => waitFor(pressure, key).catch((error: Error) => error));
+    const { pressure, clock } = createFixture();
+    const results = ["a", "b"].map((key) =>
+      enqueuePut(pressure, key).catch((error: Error) => error),
+    );
     clock.time += 40;
     pressure.rejectWaiting(new EngineError("ENGINE_IO", "broken"));
     for (const result of results) expect(await result).toMatchObject({ code: "ENGINE_IO" });
@@ -149,12 +155,12 @@ describe("back-pressure", () => {
   });
 
   it("copies the key and value of a waiting write", async () => {
-    const { pressure } = valve();
+    const { pressure } = createFixture();
     const key = bytes("key");
     const wait = pressure.wait((batch) => batch.put(key, key));
     key.fill(0);
     pressure.resume((batch) => {
-      expect(firstKey(batch)).toBe("key");
+      expect(getBatchKey(batch)).toBe("key");
       return undefined;
     });
     await wait;

@@ -13,18 +13,18 @@ import { openTiny } from "./tiny-levels.ts";
 const VALUE = new Uint8Array(1000);
 
 /** Returns the number of writes after which the thread and the first flush started, if they did. */
-async function beginnings(dir: string, writes: number) {
-  const began: { thread?: number; flush?: number } = {};
+async function measureStartPoints(dir: string, writes: number) {
+  const startedAfter: { thread?: number; flush?: number } = {};
   let written = 0;
   const onThread = (): void => {
-    began.thread ??= written;
+    startedAfter.thread ??= written;
   };
   process.on("worker", onThread);
   const engine = await openTiny(nodeFileSystem, {
     dir,
     background: "worker",
     onEvent: ({ kind }) => {
-      if (kind === "flush") began.flush ??= written;
+      if (kind === "flush") startedAfter.flush ??= written;
     },
   });
   try {
@@ -36,13 +36,13 @@ async function beginnings(dir: string, writes: number) {
     await engine.close();
     process.off("worker", onThread);
   }
-  return began;
+  return startedAfter;
 }
 
 describe("the worker thread of lsm", () => {
   it("starts before the first memtable is full", async () => {
     await inTempDir(async (dir) => {
-      const { thread, flush } = await beginnings(path.join(dir, "store"), 100);
+      const { thread, flush } = await measureStartPoints(path.join(dir, "store"), 100);
       expect(thread).toBeGreaterThan(30);
       expect(thread).toBeLessThan(flush! - 5);
     });
@@ -76,7 +76,7 @@ describe("the worker thread of lsm", () => {
 
   it("does not start for a store that stays small", async () => {
     await inTempDir(async (dir) => {
-      expect(await beginnings(path.join(dir, "store"), 30)).toEqual({});
+      expect(await measureStartPoints(path.join(dir, "store"), 30)).toEqual({});
     });
   });
 });

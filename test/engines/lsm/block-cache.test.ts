@@ -11,7 +11,7 @@ import {
 } from "../../../engines/lsm/table.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
 /** Tracks its cached items, as a table does. */
@@ -42,7 +42,7 @@ function add(cache: BlockCache, owner: Owner, slot: number, sizeBytes: number): 
 describe("the block cache", () => {
   it("stays bounded, and consistent with its owners, under random use", () => {
     for (const capacityBytes of [0, 1000, 20_000]) {
-      const random = seeded(capacityBytes + 1);
+      const random = createXorshift(capacityBytes + 1);
       const cache = new BlockCache(capacityBytes);
       const owners = [new Owner(), new Owner(), new Owner()];
       for (let step = 0; step < 4000; step++) {
@@ -94,33 +94,35 @@ describe("the block cache", () => {
 describe("tables that share a block cache", () => {
   it("charge it for blocks, indexes and filters, and read correctly despite evictions", () => {
     const fileSystem = new MemoryFileSystem();
-    const key = (table: number, i: number) => bytes(`${table}:${String(i).padStart(4, "0")}`);
-    const random = seeded(11);
+    const makeKey = (table: number, i: number) => bytes(`${table}:${String(i).padStart(4, "0")}`);
+    const random = createXorshift(11);
     for (const capacityBytes of [0, 3000, 12_000, 1_000_000]) {
       const cache = new BlockCache(capacityBytes);
       const tables = [0, 1, 2].map((t) => {
-        const entries = Array.from({ length: 300 }, (_, i) => put(key(t, i), i + 1, key(t, i)));
+        const entries = Array.from({ length: 300 }, (_, i) =>
+          put(makeKey(t, i), i + 1, makeKey(t, i)),
+        );
         const id = capacityBytes * 10 + t + 1;
         return openTable(fileSystem, writeTable(fileSystem, id, entries), cache);
       });
       const seeker = new TableSeeker();
-      let most = 0;
+      let peakBytes = 0;
       for (let step = 0; step < 3000; step++) {
         const t = random(3);
-        const wanted = key(t, random(300));
+        const wanted = makeKey(t, random(300));
         tables[t]!.get(wanted, hashKey(wanted), Number.POSITIVE_INFINITY, seeker);
         const { valueStart, valueLength } = seeker.inBlock;
         const value = seeker.block.subarray(valueStart, valueStart + valueLength);
         if (Buffer.compare(value, wanted) !== 0)
           expect.fail(`step ${step}: get returned a wrong value`);
-        most = Math.max(most, cache.usedBytes);
+        peakBytes = Math.max(peakBytes, cache.usedBytes);
       }
       const { filterLength } = tables[0]!.metadata;
       const mapBytes = filterLength + tables[0]!.map().index.memoryBytes;
-      const one = mapBytes + 8 * 300;
-      expect(most).toBeLessThanOrEqual(Math.max(capacityBytes, one + 128));
+      const oneTableBytes = mapBytes + 8 * 300;
+      expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + 128));
       if (capacityBytes === 1_000_000) {
-        expect(most).toBeGreaterThan(3 * mapBytes);
+        expect(peakBytes).toBeGreaterThan(3 * mapBytes);
         expect(cache.misses, "each block is read once").toBe(
           tables.reduce((sum, { metadata }) => sum + metadata.blockCount, 0),
         );

@@ -10,13 +10,13 @@ import { bytes, open } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
 const KEYS = 30_000;
-const ABSENT = 200_000;
+const ABSENT_KEYS = 200_000;
 /** A filter is divided into cache lines (see bloom.ts). */
 const LINE_BYTES = 64;
 const LINE_BITS = LINE_BYTES * 8;
 const TOLERANCE = 0.2;
 
-function hashesOf(prefix: string, count: number): Uint32Array {
+function hashKeys(prefix: string, count: number): Uint32Array {
   return Uint32Array.from({ length: count }, (_, i) => hashKey(bytes(`${prefix}${i}`)));
 }
 
@@ -25,26 +25,26 @@ function hashesOf(prefix: string, count: number): Uint32Array {
  * Sanders, Singler, WEA 2007, section 3): the rate of one line, averaged over the Poisson
  * distribution of the number of keys in a line.
  */
-function expectedRate(bitsPerKey: number, probes: number): number {
+function computeBlockedRate(bitsPerKey: number, probes: number): number {
   const mean = LINE_BITS / bitsPerKey;
   let rate = 0;
   let logFactorial = 0;
   for (let keys = 0; keys < 500; keys++) {
     if (keys > 0) logFactorial += Math.log(keys);
-    const chance = Math.exp(keys * Math.log(mean) - mean - logFactorial);
-    rate += chance * (1 - (1 - 1 / LINE_BITS) ** (probes * keys)) ** probes;
+    const probability = Math.exp(keys * Math.log(mean) - mean - logFactorial);
+    rate += probability * (1 - (1 - 1 / LINE_BITS) ** (probes * keys)) ** probes;
   }
   return rate;
 }
 
 /** The rate of a classic Bloom filter (B. Bloom, 1970), which a blocked filter cannot beat. */
-function classicRate(bitsPerKey: number, probes: number): number {
+function computeClassicRate(bitsPerKey: number, probes: number): number {
   return (1 - Math.exp(-probes / bitsPerKey)) ** probes;
 }
 
 describe("a Bloom filter", () => {
-  const present = hashesOf("key", KEYS);
-  const absent = hashesOf("other", ABSENT);
+  const present = hashKeys("key", KEYS);
+  const absent = hashKeys("other", ABSENT_KEYS);
 
   it.each([4, 8, 10, 16])(
     "has no false negatives, and the expected false-positive rate, at %i bits per key",
@@ -58,20 +58,20 @@ describe("a Bloom filter", () => {
       }
       let positives = 0;
       for (const hash of absent) if (mayContain(filter, probes, hash)) positives++;
-      const expected = expectedRate(bits, probes);
-      expect(positives / ABSENT).toBeGreaterThan(expected * (1 - TOLERANCE));
-      expect(positives / ABSENT).toBeLessThan(expected * (1 + TOLERANCE));
-      expect(expected).toBeGreaterThan(classicRate(bits, probes));
-      expect(expected).toBeLessThan(classicRate(bits, probes) * (bits > 12 ? 3 : 1.5));
+      const expected = computeBlockedRate(bits, probes);
+      expect(positives / ABSENT_KEYS).toBeGreaterThan(expected * (1 - TOLERANCE));
+      expect(positives / ABSENT_KEYS).toBeLessThan(expected * (1 + TOLERANCE));
+      expect(expected).toBeGreaterThan(computeClassicRate(bits, probes));
+      expect(expected).toBeLessThan(computeClassicRate(bits, probes) * (bits > 12 ? 3 : 1.5));
     },
   );
 
   it("is empty for zero bits or no keys, and works for a single key", () => {
     expect(buildBloomFilter(present, 0)).toHaveLength(0);
     expect(buildBloomFilter(new Uint32Array(0), 10)).toHaveLength(0);
-    const one = buildBloomFilter(Uint32Array.of(0xffff_ffff), 10);
-    expect(one).toHaveLength(LINE_BYTES);
-    expect(mayContain(one, getBloomProbeCount(10), 0xffff_ffff)).toBe(true);
+    const singleKeyFilter = buildBloomFilter(Uint32Array.of(0xffff_ffff), 10);
+    expect(singleKeyFilter).toHaveLength(LINE_BYTES);
+    expect(mayContain(singleKeyFilter, getBloomProbeCount(10), 0xffff_ffff)).toBe(true);
   });
 
   it("spreads keys over all lines", () => {
@@ -88,19 +88,19 @@ describe("lsm with 10 filter bits per key", () => {
     const settings = { filterBitsPerKey: 10 };
     const options = { fileSystem, settings, cacheBytes: 16 * 1024 * 1024 };
     const engine = await open(lsmModule, STORE_DIR, options);
-    const key = (i: number) => bytes(String(i).padStart(8, "0"));
-    for (let i = 0; i < KEYS; i++) await engine.put(key(i * 10), bytes("value"));
+    const makeKey = (i: number) => bytes(String(i).padStart(8, "0"));
+    for (let i = 0; i < KEYS; i++) await engine.put(makeKey(i * 10), bytes("value"));
     await engine.compact();
     const before = engine.stats();
-    for (let i = 0; i < ABSENT; i++) {
-      const between = key((i % (KEYS - 1)) * 10 + 1 + Math.floor(i / KEYS));
+    for (let i = 0; i < ABSENT_KEYS; i++) {
+      const between = makeKey((i % (KEYS - 1)) * 10 + 1 + Math.floor(i / KEYS));
       if (engine.get(between) !== undefined) expect.fail(`lookup ${i} found a key that is absent`);
     }
     const { filterChecks = 0, filterFalsePositives = 0 } = engine.stats();
     const checks = filterChecks - before.filterChecks!;
-    expect(checks).toBe(ABSENT);
+    expect(checks).toBe(ABSENT_KEYS);
     const rate = (filterFalsePositives - before.filterFalsePositives!) / checks;
-    const expected = expectedRate(10, getBloomProbeCount(10));
+    const expected = computeBlockedRate(10, getBloomProbeCount(10));
     expect(rate).toBeGreaterThan(expected * (1 - TOLERANCE));
     expect(rate).toBeLessThan(expected * (1 + TOLERANCE));
     await engine.close();

@@ -10,17 +10,17 @@ import { BlockCache, type Table } from "../../../engines/lsm/table.ts";
 import { sumImageBufferBytes, type TableImageBuffers } from "../../../engines/lsm/table-image.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
 const CACHE_BYTES = 256 * 1024;
 
 it("table images, shared blocks and per-thread caches together stay within the budget", () => {
-  let unpacked = 0;
+  let stepsWithImages = 0;
   let stepsWithSharedBlocks = 0;
   for (let seed = 1; seed <= 20; seed++) {
-    const random = seeded(seed);
+    const random = createXorshift(seed);
     const fileSystem = new MemoryFileSystem();
     const settings = readLsmSettings(
       completeOptions({ dir: STORE_DIR, fileSystem, cacheBytes: CACHE_BYTES + 2 * 64 * 1024 }),
@@ -41,28 +41,28 @@ it("table images, shared blocks and per-thread caches together stay within the b
         tables.push(openTable(fileSystem, writeTable(fileSystem, step, entries), cache));
       } else if (kind < 3) tables.splice(tables.indexOf(table), 1)[0]!.close();
       else if (table.image === undefined && budget.fits(tables)) {
-        const image = imageOf(fileSystem, table.metadata.id);
+        const image = unpackImage(fileSystem, table.metadata.id);
         if (budget.canAddImage(tables, sumImageBufferBytes(image))) table.installImage(image);
       }
       budget.divide(tables, threads);
       const images = tables.flatMap(({ image }) => (image === undefined ? [] : [image]));
       const imagesBytes = images.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
       const sharedBytes = cache.shared?.sizeBytes ?? 0;
-      const bytesOfAll = imagesBytes + sharedBytes + threads * cache.capacityBytes;
-      const what = `seed ${seed}, step ${step}, ${threads} threads`;
-      expect(bytesOfAll, what).toBeLessThanOrEqual(settings.blockCacheBytes);
+      const totalBytes = imagesBytes + sharedBytes + threads * cache.capacityBytes;
+      const label = `seed ${seed}, step ${step}, ${threads} threads`;
+      expect(totalBytes, label).toBeLessThanOrEqual(settings.blockCacheBytes);
       // The lower bound allows for rounding, and for an incomplete set of shared cache frames.
-      expect(bytesOfAll, what).toBeGreaterThan(0.8 * settings.blockCacheBytes);
-      expect(cache.usedBytes, what).toBeLessThanOrEqual(cache.capacityBytes);
-      if (threads > 1 && images.length > 1) unpacked++;
+      expect(totalBytes, label).toBeGreaterThan(0.8 * settings.blockCacheBytes);
+      expect(cache.usedBytes, label).toBeLessThanOrEqual(cache.capacityBytes);
+      if (threads > 1 && images.length > 1) stepsWithImages++;
       if (sharedBytes > 0) stepsWithSharedBlocks++;
     }
   }
-  expect(unpacked, "steps with several images and several threads").toBeGreaterThan(100);
+  expect(stepsWithImages, "steps with several images and several threads").toBeGreaterThan(100);
   expect(stepsWithSharedBlocks, "steps with shared blocks").toBeGreaterThan(100);
 });
 
-function imageOf(fileSystem: MemoryFileSystem, tableId: number): TableImageBuffers {
+function unpackImage(fileSystem: MemoryFileSystem, tableId: number): TableImageBuffers {
   const steps = runJob({ kind: "unpack", dir: STORE_DIR, tableId }, fileSystem);
   for (;;) {
     const step = steps.next();

@@ -5,13 +5,13 @@ import { expect, it } from "vitest";
 import { EngineError } from "../../../engines/errors.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents } from "../support/stores.ts";
+import { bytes, readContents } from "../support/stores.ts";
 import { openTiny } from "./tiny-levels.ts";
 
 const TARGET = "/copy";
 const STRIDE = process.env.RINGBENCH_NIGHTLY === "1" ? 1 : 4;
 
-async function storeOn(fileSystem: FaultyFileSystem) {
+async function createFilledStore(fileSystem: FaultyFileSystem) {
   const engine = await openTiny(fileSystem);
   for (let i = 0; i < 30; i++) await engine.put(bytes(`key${i}`), bytes("v".repeat(9000)));
   await engine.compact();
@@ -23,30 +23,30 @@ it.each(process.env.RINGBENCH_NIGHTLY === "1" ? ["ENOSPC", "EIO"] : ["EIO"])(
   "an lsm checkpoint that fails with %s leaves an empty folder, and can be retried",
   async (code) => {
     const counted = new FaultyFileSystem({}, new MemoryFileSystem());
-    const whole = await storeOn(counted);
+    const reference = await createFilledStore(counted);
     const first = counted.operations + 1;
-    await whole.checkpoint(TARGET);
+    await reference.checkpoint(TARGET);
     const last = counted.operations;
-    await whole.close();
+    await reference.close();
     expect(last - first).toBeGreaterThan(8);
     let failures = 0;
     for (let failAt = first; failAt <= last; failAt += STRIDE) {
-      const what = `${code} at operation ${failAt - first}`;
+      const label = `${code} at operation ${failAt - first}`;
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({ failAt, code, partial: 0.5 }, memory);
-      const engine = await storeOn(fileSystem);
-      const failed = await engine.checkpoint(TARGET).then(
+      const engine = await createFilledStore(fileSystem);
+      const failure = await engine.checkpoint(TARGET).then(
         () => undefined,
         (error: unknown) => error,
       );
-      if (failed !== undefined) {
+      if (failure !== undefined) {
         failures++;
-        expect(failed, what).toBeInstanceOf(EngineError);
-        expect(memory.listSync(TARGET), what).toEqual([]);
+        expect(failure, label).toBeInstanceOf(EngineError);
+        expect(memory.listSync(TARGET), label).toEqual([]);
         await engine.checkpoint(TARGET);
       }
       const copy = await openTiny(memory, { dir: TARGET });
-      expect(await contents(copy), what).toEqual(await contents(engine));
+      expect(await readContents(copy), label).toEqual(await readContents(engine));
       await copy.close();
       await engine.close();
     }

@@ -13,9 +13,15 @@ import type { EngineError } from "../../../engines/errors.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, inTempDir } from "../support/stores.ts";
-import { stateAfter, writtenKey, writtenValue } from "./killed-values.ts";
-import { expectOnlyListed, levelsByName, openTiny, settle, tablesOf } from "./tiny-levels.ts";
+import { bytes, inTempDir, readContents } from "../support/stores.ts";
+import { computeStateAfterWrites, makeWriterKey, makeWriterValue } from "./killed-values.ts";
+import {
+  expectOnlyListed,
+  listTableFiles,
+  openTiny,
+  readTableLevels,
+  settle,
+} from "./tiny-levels.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 const WRITES = 350;
@@ -23,12 +29,14 @@ const WRITER = fileURLToPath(new URL("./killed-writer.ts", import.meta.url));
 
 async function write(engine: Engine, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++) {
-    const value = writtenValue(i);
-    await (value === undefined ? engine.delete(writtenKey(i)) : engine.put(writtenKey(i), value));
+    const value = makeWriterValue(i);
+    await (value === undefined
+      ? engine.delete(makeWriterKey(i))
+      : engine.put(makeWriterKey(i), value));
   }
 }
 
-function codeOf(promise: Promise<unknown>): Promise<string> {
+function getOutcome(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => "done",
     (error: EngineError) => error.code,
@@ -36,15 +44,15 @@ function codeOf(promise: Promise<unknown>): Promise<string> {
 }
 
 /** Counts the table files that are not in the manifest yet, because they are being written. */
-function unlisted(dir: string): number {
-  return tablesOf(nodeFileSystem, dir).length - levelsByName(nodeFileSystem, dir).size;
+function countUnlistedTables(dir: string): number {
+  return listTableFiles(nodeFileSystem, dir).length - readTableLevels(nodeFileSystem, dir).size;
 }
 
 describe("closing lsm during background work", () => {
   it("loses nothing at any stage of inline work, and does no I/O afterwards", async () => {
-    let closedInWork = 0;
-    for (let turns = 0; turns < 72; turns += 2) {
-      const what = `closed after ${turns} microtasks`;
+    let closesDuringWork = 0;
+    for (let microtasks = 0; microtasks < 72; microtasks += 2) {
+      const label = `closed after ${microtasks} microtasks`;
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({}, memory);
       let running = 0;
@@ -54,34 +62,34 @@ describe("closing lsm during background work", () => {
       const engine = await openTiny(fileSystem, { onEvent });
       await write(engine, 0, WRITES);
       // Manual and automatic compactions queue behind each other.
-      const asked = [0, 1, 2].map(() => codeOf(engine.compact()));
-      for (let turn = 0; turn < turns; turn++) await undefined;
-      if (running > 0) closedInWork++;
+      const compacting = [0, 1, 2].map(() => getOutcome(engine.compact()));
+      for (let microtask = 0; microtask < microtasks; microtask++) await undefined;
+      if (running > 0) closesDuringWork++;
       await engine.close();
-      expect(running, `${what}: events that began but did not end`).toBe(0);
+      expect(running, `${label}: events that began but did not end`).toBe(0);
       const { operations } = fileSystem;
-      for (const code of await Promise.all(asked)) {
-        expect(["done", "ENGINE_CLOSED"], what).toContain(code);
+      for (const code of await Promise.all(compacting)) {
+        expect(["done", "ENGINE_CLOSED"], label).toContain(code);
       }
       await settle();
-      expect(fileSystem.operations, `${what}: operations after the close`).toBe(operations);
-      expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
-      expectOnlyListed(memory, what);
-      const again = await openTiny(memory);
-      expect(await contents(again), what).toEqual(stateAfter(WRITES));
-      await again.close();
+      expect(fileSystem.operations, `${label}: operations after the close`).toBe(operations);
+      expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
+      expectOnlyListed(memory, label);
+      const reopened = await openTiny(memory);
+      expect(await readContents(reopened), label).toEqual(computeStateAfterWrites(WRITES));
+      await reopened.close();
     }
-    expect(closedInWork).toBeGreaterThan(10);
+    expect(closesDuringWork).toBeGreaterThan(10);
   });
 
   it("on the worker thread loses nothing, and leaves no stray files", async () => {
-    let closedInWork = 0;
-    let cutOff = 0;
+    let closesDuringWork = 0;
+    let unfinishedTables = 0;
     for (const writes of [80, 150, 400, 700]) {
       await inTempDir(async (temporary) => {
         const dir = path.join(temporary, "store");
         let running = 0;
-        const { promise: begun, resolve } = Promise.withResolvers<void>();
+        const { promise: compactionStarted, resolve } = Promise.withResolvers<void>();
         const onEvent = ({ kind, phase }: EngineEvent) => {
           running += phase === "begin" ? 1 : -1;
           if (phase === "begin" && kind === "compaction") resolve();
@@ -89,24 +97,27 @@ describe("closing lsm during background work", () => {
         const options = { dir, background: "worker", onEvent } as const;
         const engine = await openTiny(nodeFileSystem, options);
         await write(engine, 0, writes);
-        const asked = codeOf(engine.compact());
+        const compacting = getOutcome(engine.compact());
         // Wait until a compaction is running, or until there is nothing left to do.
-        await Promise.race([begun, asked]);
+        await Promise.race([compactionStarted, compacting]);
         // Each flush waits for the device, which gives the worker time to start a table.
-        for (let i = 0; i < 100 && running > 0 && unlisted(dir) === 0; i++) await engine.flush();
-        cutOff += unlisted(dir);
-        if (running > 0) closedInWork++;
+        for (let i = 0; i < 100 && running > 0 && countUnlistedTables(dir) === 0; i++)
+          await engine.flush();
+        unfinishedTables += countUnlistedTables(dir);
+        if (running > 0) closesDuringWork++;
         await engine.close();
-        expect(["done", "ENGINE_CLOSED"]).toContain(await asked);
+        expect(["done", "ENGINE_CLOSED"]).toContain(await compacting);
         expect(running, "events that began but did not end").toBe(0);
         expectOnlyListed(nodeFileSystem, `${writes} writes`, dir);
-        const again = await openTiny(nodeFileSystem, { dir, background: "worker" });
-        expect(await contents(again), `${writes} writes`).toEqual(stateAfter(writes));
-        await again.close();
+        const reopened = await openTiny(nodeFileSystem, { dir, background: "worker" });
+        expect(await readContents(reopened), `${writes} writes`).toEqual(
+          computeStateAfterWrites(writes),
+        );
+        await reopened.close();
       });
     }
-    expect(closedInWork).toBeGreaterThan(0);
-    expect(cutOff, "unfinished tables at the time of a close").toBeGreaterThan(0);
+    expect(closesDuringWork).toBeGreaterThan(0);
+    expect(unfinishedTables, "unfinished tables at the time of a close").toBeGreaterThan(0);
   });
 
   it("either rejects or stores each stalled write", async () => {
@@ -125,28 +136,29 @@ describe("closing lsm during background work", () => {
     await engine.close();
     await Promise.all(writes);
     expect(kept.length).toBeGreaterThan(3);
-    const again = await openTiny(memory);
-    expect([...(await contents(again)).keys()]).toEqual(kept);
-    await again.close();
+    const reopened = await openTiny(memory);
+    expect([...(await readContents(reopened)).keys()]).toEqual(kept);
+    await reopened.close();
   });
 });
 
-interface Killed {
+interface KillResult {
   readonly acknowledged: number;
   /** The number of worker jobs that had begun but not ended. */
   readonly running: number;
 }
 
 /** Kills the writer at the `count`-th line that equals `line`. */
-function killAt(dir: string, line: string, count: number): Promise<Killed> {
+function killAt(dir: string, line: string, count: number): Promise<KillResult> {
   const child = spawn(process.execPath, [WRITER, dir], { stdio: ["ignore", "pipe", "inherit"] });
   let acknowledged = 0;
   let running = 0;
   let seen = 0;
-  createInterface({ input: child.stdout }).on("line", (each) => {
-    if (each.startsWith("wrote ")) acknowledged = Number(each.slice("wrote ".length)) + 1;
-    else running += each.startsWith("begin ") ? 1 : -1;
-    if (each === line && ++seen === count) child.kill("SIGKILL");
+  createInterface({ input: child.stdout }).on("line", (outputLine) => {
+    if (outputLine.startsWith("wrote "))
+      acknowledged = Number(outputLine.slice("wrote ".length)) + 1;
+    else running += outputLine.startsWith("begin ") ? 1 : -1;
+    if (outputLine === line && ++seen === count) child.kill("SIGKILL");
   });
   return new Promise((resolve, reject) => {
     child.on("error", reject);
@@ -164,17 +176,17 @@ describe("lsm killed while its worker compacts", () => {
       await inTempDir(async (temporary) => {
         const dir = path.join(temporary, "store");
         const { acknowledged } = await killAt(dir, "begin compaction", count);
-        const what = `killed in compaction ${count}, after ${acknowledged} writes`;
+        const label = `killed in compaction ${count}, after ${acknowledged} writes`;
         const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
-        const found = await contents(engine);
+        const found = await readContents(engine);
         // The last write may have been applied without being acknowledged.
-        const states = [acknowledged, acknowledged + 1].map(stateAfter);
-        expect(states, what).toContainEqual(found);
-        expect((await engine.verify()).problems, what).toEqual([]);
+        const states = [acknowledged, acknowledged + 1].map(computeStateAfterWrites);
+        expect(states, label).toContainEqual(found);
+        expect((await engine.verify()).problems, label).toEqual([]);
         await engine.compact();
-        expect(await contents(engine), what).toEqual(found);
+        expect(await readContents(engine), label).toEqual(found);
         await engine.close();
-        expectOnlyListed(nodeFileSystem, what, dir);
+        expectOnlyListed(nodeFileSystem, label, dir);
       });
     }
   });

@@ -23,18 +23,18 @@ import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { encodeRecord, RecordKind } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import {
   byKeyThenNewest,
+  computeKeptEntries,
   type Entry,
-  keptOf,
+  formatTestEntry,
   openTable,
   PLAIN_TABLE,
   put,
   randomEntries,
   readGroups,
-  show,
   tombstone,
   writeTable,
 } from "./entries.ts";
@@ -46,7 +46,7 @@ function runToEnd(job: Job, fileSystem: FileSystem): JobResult {
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
-function compactionJob(job: Partial<CompactionJob>): CompactionJob {
+function createCompactionJob(job: Partial<CompactionJob>): CompactionJob {
   return {
     kind: "compaction",
     dir: STORE_DIR,
@@ -61,26 +61,29 @@ function compactionJob(job: Partial<CompactionJob>): CompactionJob {
   };
 }
 
-function entriesOf(fileSystem: FileSystem, tables: readonly TableMetadata[]): Entry[] {
-  const opened = tables.map((facts) => openTable(fileSystem, facts));
+function readTableEntries(fileSystem: FileSystem, tables: readonly TableMetadata[]): Entry[] {
+  const opened = tables.map((metadata) => openTable(fileSystem, metadata));
   const entries = readGroups([opened]);
   for (const table of opened) table.close();
   return entries;
 }
 
 /** Writes each group of entries as one table, newest first, and returns the compacted entries. */
-function merged(groups: readonly (readonly Entry[])[], job: Partial<CompactionJob> = {}): Entry[] {
+function compactEntries(
+  groups: readonly (readonly Entry[])[],
+  job: Partial<CompactionJob> = {},
+): Entry[] {
   const fileSystem = new MemoryFileSystem();
   const ids = groups.map((entries, i) => [writeTable(fileSystem, i + 1, entries).id]);
-  const { tables } = runToEnd(compactionJob({ groups: ids, ...job }), fileSystem);
-  return entriesOf(fileSystem, tables);
+  const { tables } = runToEnd(createCompactionJob({ groups: ids, ...job }), fileSystem);
+  return readTableEntries(fileSystem, tables);
 }
 
 function range(smallest: string, largest: string): KeyRange {
   return { smallest: bytes(smallest), largest: bytes(largest) };
 }
 
-function flushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): FlushJob {
+function createFlushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): FlushJob {
   const image = LogImage.allocate(4 * 1024 * 1024);
   let end = LOG_HEADER_BYTES;
   for (const [i, { key, sequence, isDelete, value }] of entries.entries()) {
@@ -107,18 +110,20 @@ function flushJob(entries: readonly Entry[], job: Partial<FlushJob> = {}): Flush
 describe("a flush", () => {
   it("keeps each key's newest version and those that snapshots see, even tombstones", () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const entries = randomEntries(random, 1 + random(200), 5000);
       entries.sort((left, right) => left.sequence - right.sequence);
       const snapshots = Array.from({ length: random(4) }, () => 4990 + random(220));
       snapshots.sort((left, right) => left - right);
       const fileSystem = new MemoryFileSystem();
       fileSystem.makeDirSync(STORE_DIR);
-      const { tables } = runToEnd(flushJob(entries, { snapshots }), fileSystem);
+      const { tables } = runToEnd(createFlushJob(entries, { snapshots }), fileSystem);
       expect(tables).toHaveLength(1);
-      const expected = keptOf(entries, snapshots, undefined);
-      const found = entriesOf(fileSystem, tables);
-      expect(found.map(show), `seed ${seed}, snapshots ${snapshots}`).toEqual(expected.map(show));
+      const expected = computeKeptEntries(entries, snapshots, undefined);
+      const found = readTableEntries(fileSystem, tables);
+      expect(found.map(formatTestEntry), `seed ${seed}, snapshots ${snapshots}`).toEqual(
+        expected.map(formatTestEntry),
+      );
     }
   });
 });
@@ -126,9 +131,9 @@ describe("a flush", () => {
 describe("a compaction", () => {
   it("keeps exactly the visible entries, for random groups, snapshots and older tables", () => {
     let dropped = 0;
-    let aged = 0;
+    let zeroed = 0;
     for (let seed = 1; seed <= 40; seed++) {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const groups = Array.from({ length: 1 + random(4) }, (_, i) =>
         randomEntries(random, 1 + random(80), 10_000 - i * 1000),
       );
@@ -139,78 +144,82 @@ describe("a compaction", () => {
       const mayHold = (key: Uint8Array) =>
         older.length > 0 && Buffer.compare(key, cut[0]!) >= 0 && Buffer.compare(key, cut[1]!) <= 0;
       const all = groups.flat();
-      const expected = keptOf(all, snapshots, mayHold);
-      const found = merged(groups, { snapshots, older });
-      expect(found.map(show), `seed ${seed}, snapshots ${snapshots}`).toEqual(expected.map(show));
+      const expected = computeKeptEntries(all, snapshots, mayHold);
+      const found = compactEntries(groups, { snapshots, older });
+      expect(found.map(formatTestEntry), `seed ${seed}, snapshots ${snapshots}`).toEqual(
+        expected.map(formatTestEntry),
+      );
       dropped += all.length - expected.length;
-      aged += expected.filter(({ sequence }) => sequence === 0).length;
+      zeroed += expected.filter(({ sequence }) => sequence === 0).length;
     }
     expect(dropped).toBeGreaterThan(500);
-    expect(aged).toBeGreaterThan(100);
+    expect(zeroed).toBeGreaterThan(100);
   });
 
   it("treats an entry with a zeroed sequence number as the oldest when merged again", () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const first = randomEntries(random, 80, 100);
-      const below = keptOf(first, [], () => false);
+      const below = computeKeptEntries(first, [], () => false);
       if (below.length === 0) continue;
       const second = randomEntries(random, 60, 500);
       const snapshots = [350 + random(50), 500 + random(80)];
-      const found = merged([second, below], { snapshots });
-      const expected = keptOf([...second, ...below], snapshots, () => false);
-      expect(found.map(show), `seed ${seed}`).toEqual(expected.map(show));
+      const found = compactEntries([second, below], { snapshots });
+      const expected = computeKeptEntries([...second, ...below], snapshots, () => false);
+      expect(found.map(formatTestEntry), `seed ${seed}`).toEqual(expected.map(formatTestEntry));
     }
   });
 
   it("drops a tombstone only if no list of older tables covers its key", () => {
     const deletes = ["a", "c", "f", "k"].map((key, i) => tombstone(bytes(key), 50 + i));
     const older = [[range("a", "b"), range("e", "g")], [], [range("j", "z")]];
-    expect(merged([deletes], { older }).map(({ key }) => show(put(key, 1, key)))).toEqual(
-      ["a", "f", "k"].map((key) => show(put(bytes(key), 1, bytes(key)))),
-    );
-    expect(merged([deletes], { older: [[range("0", "9")]] })).toEqual([]);
-    expect(merged([deletes], { older, snapshots: [10] })).toHaveLength(4);
+    expect(
+      compactEntries([deletes], { older }).map(({ key }) => formatTestEntry(put(key, 1, key))),
+    ).toEqual(["a", "f", "k"].map((key) => formatTestEntry(put(bytes(key), 1, bytes(key)))));
+    expect(compactEntries([deletes], { older: [[range("0", "9")]] })).toEqual([]);
+    expect(compactEntries([deletes], { older, snapshots: [10] })).toHaveLength(4);
   });
 
   it("does not resurrect a deleted key when levels are merged one at a time", () => {
     // The tombstone stays while the put that it hides may be below it; then both are dropped.
     const hidden = [put(bytes("k"), 1, bytes("old"))];
-    const delete2 = [tombstone(bytes("k"), 2)];
-    const upper = merged([delete2], { older: [[range("k", "k")]] });
-    expect(upper.map(show)).toEqual(delete2.map(show));
-    expect(merged([upper, hidden])).toEqual([]);
+    const deletion = [tombstone(bytes("k"), 2)];
+    const upper = compactEntries([deletion], { older: [[range("k", "k")]] });
+    expect(upper.map(formatTestEntry)).toEqual(deletion.map(formatTestEntry));
+    expect(compactEntries([upper, hidden])).toEqual([]);
   });
 
   it("splits output tables by size, but never between two versions of a key", () => {
-    const random = seeded(6);
+    const random = createXorshift(6);
     const entries = randomEntries(random, 600, 1);
     const fileSystem = new MemoryFileSystem();
     const groups = [[writeTable(fileSystem, 1, entries).id]];
     const snapshots = Array.from({ length: 600 }, (_, i) => i);
     const tableBytes = 3000;
-    const { tables } = runToEnd(compactionJob({ groups, snapshots, tableBytes }), fileSystem);
+    const { tables } = runToEnd(createCompactionJob({ groups, snapshots, tableBytes }), fileSystem);
     expect(tables.length).toBeGreaterThan(5);
     for (const [i, { smallest, sizeBytes }] of tables.entries()) {
       if (i > 0) expect(Buffer.compare(tables[i - 1]!.largest, smallest)).toBeLessThan(0);
       if (i < tables.length - 1) expect(sizeBytes).toBeGreaterThan(tableBytes);
     }
-    expect(entriesOf(fileSystem, tables).map(show)).toEqual(entries.map(show));
-    const few = runToEnd(
-      compactionJob({ groups, snapshots, tableBytes, outputIds: [800, 801] }),
+    expect(readTableEntries(fileSystem, tables).map(formatTestEntry)).toEqual(
+      entries.map(formatTestEntry),
+    );
+    const withFewIds = runToEnd(
+      createCompactionJob({ groups, snapshots, tableBytes, outputIds: [800, 801] }),
       fileSystem,
     );
     expect(
-      few.tables.map(({ id }) => id),
+      withFewIds.tables.map(({ id }) => id),
       "when the ids run out, the last table grows",
     ).toEqual([800, 801]);
-    expect(entriesOf(fileSystem, few.tables)).toHaveLength(600);
+    expect(readTableEntries(fileSystem, withFewIds.tables)).toHaveLength(600);
   });
 
   it("writes no table when no entry survives", () => {
     const fileSystem = new MemoryFileSystem();
     const { id } = writeTable(fileSystem, 1, [tombstone(bytes("a"), 5), tombstone(bytes("b"), 6)]);
-    const { tables } = runToEnd(compactionJob({ groups: [[id]] }), fileSystem);
+    const { tables } = runToEnd(createCompactionJob({ groups: [[id]] }), fileSystem);
     expect(tables).toEqual([]);
     expect(fileSystem.listSync(STORE_DIR)).toEqual(["000001.sst"]);
   });
@@ -223,17 +232,17 @@ describe("a compaction", () => {
     ]);
     const older = writeTable(fileSystem, 2, [put(bytes("b"), 3, bytes("v"))]);
     const groups = [[newer.id], [older.id]];
-    const { tables } = runToEnd(compactionJob({ groups }), fileSystem);
+    const { tables } = runToEnd(createCompactionJob({ groups }), fileSystem);
     expect(tables.map(({ maxSequence }) => maxSequence)).toEqual([9]);
   });
 
   it("fails when an input has fewer entries than its metadata states", () => {
     const fileSystem = new MemoryFileSystem();
-    const facts = writeTable(fileSystem, 1, randomEntries(seeded(2), 50, 1));
+    const metadata = writeTable(fileSystem, 1, randomEntries(createXorshift(2), 50, 1));
     const path = getTablePath(STORE_DIR, 1);
     const content = fileSystem.readFileSync(path);
-    const tailOffset = facts.indexOffset + facts.indexLength;
-    const tail = encodeTableMetadata({ ...facts, entryCount: 51 });
+    const tailOffset = metadata.indexOffset + metadata.indexLength;
+    const tail = encodeTableMetadata({ ...metadata, entryCount: 51 });
     const stored = encodeStoredBlock(tail, 1, tailOffset, false);
     const parts = [
       content.subarray(0, tailOffset),
@@ -241,15 +250,15 @@ describe("a compaction", () => {
       encodeFooter(tailOffset, stored.length),
     ];
     const changed = new MemoryFileSystem(new Map([[path, Buffer.concat(parts)]]));
-    expect(() => runToEnd(compactionJob({ groups: [[1]] }), changed)).toThrow(/51 entries/);
+    expect(() => runToEnd(createCompactionJob({ groups: [[1]] }), changed)).toThrow(/51 entries/);
     expect(changed.listSync(STORE_DIR)).toEqual(["000001.sst"]);
   });
 
   it("fails when an input is corrupted, and leaves no output files", () => {
     const fileSystem = new MemoryFileSystem();
-    const all = randomEntries(seeded(2), 50, 1);
+    const all = randomEntries(createXorshift(2), 50, 1);
     const { id } = writeTable(fileSystem, 1, all);
-    const job = compactionJob({ groups: [[id]], tableBytes: 500 });
+    const job = createCompactionJob({ groups: [[id]], tableBytes: 500 });
     const files = fileSystem.files();
     const sst = [...files.keys()][0]!;
     const content = files.get(sst)!;
@@ -264,9 +273,11 @@ describe("a compaction", () => {
       const damaged = new MemoryFileSystem(new Map([[sst, flipped]]));
       let error: unknown;
       try {
-        const found = entriesOf(damaged, runToEnd(job, damaged).tables);
+        const found = readTableEntries(damaged, runToEnd(job, damaged).tables);
         // A compaction does not read the filters, so corruption there goes unnoticed.
-        expect(found.map(show)).toEqual(keptOf(all, [], () => false).map(show));
+        expect(found.map(formatTestEntry)).toEqual(
+          computeKeptEntries(all, [], () => false).map(formatTestEntry),
+        );
       } catch (thrown) {
         error = thrown;
         expect(thrown).toMatchObject({ code: "ENGINE_CORRUPTION", file: sst });
@@ -277,28 +288,28 @@ describe("a compaction", () => {
   });
 
   it("preserves the key, value, sequence and order of all entries, compressed or not", () => {
-    const left = randomEntries(seeded(20), 300, 2 ** 40);
-    const right = randomEntries(seeded(21), 300, 2 ** 33);
+    const left = randomEntries(createXorshift(20), 300, 2 ** 40);
+    const right = randomEntries(createXorshift(21), 300, 2 ** 33);
     const snapshots = [...left, ...right].map(({ sequence }) => sequence).sort((a, b) => a - b);
     for (const compress of [false, true]) {
       const tableOptions = { blockBytes: 512, filterBitsPerKey: 0, compress };
       const older = [[{ smallest: new Uint8Array(0), largest: new Uint8Array(200).fill(0xff) }]];
-      const found = merged([left, right], { tableOptions, snapshots, older });
+      const found = compactEntries([left, right], { tableOptions, snapshots, older });
       const expected = [...left, ...right].sort(byKeyThenNewest);
-      expect(found.map(show)).toEqual(expected.map(show));
+      expect(found.map(formatTestEntry)).toEqual(expected.map(formatTestEntry));
     }
   });
 });
 
 describe("memory allocation", () => {
   /** Counts the byte arrays of at least 1 KiB that `run` allocates, with `new` or with `slice`. */
-  function buffersMadeBy(run: () => void): number {
+  function countAllocations(run: () => void): number {
     const slices = vi.spyOn(Uint8Array.prototype, "slice");
     const lengths: unknown[] = [];
     const counted = new Proxy(Uint8Array, {
-      construct(target, given) {
-        lengths.push(given[0]);
-        return Reflect.construct(target, given);
+      construct(target, args) {
+        lengths.push(args[0]);
+        return Reflect.construct(target, args);
       },
     });
     vi.stubGlobal("Uint8Array", counted);
@@ -313,7 +324,7 @@ describe("memory allocation", () => {
   }
 
   it.each([false, true])("a compaction reuses its buffers; compress: %s", (compress) => {
-    const random = seeded(3);
+    const random = createXorshift(3);
     const tableOptions = { ...PLAIN_TABLE, blockBytes: 4096, compress };
     const entries = Array.from({ length: 4000 }, (_, i) => {
       const half = Array.from({ length: 500 }, () => String.fromCharCode(32 + random(95))).join("");
@@ -321,7 +332,7 @@ describe("memory allocation", () => {
     });
     const fileSystem = new MemoryFileSystem();
     const { blockCount } = writeTable(fileSystem, 1, entries, tableOptions);
-    const job = compactionJob({ groups: [[1]], tableOptions });
-    expect(buffersMadeBy(() => runToEnd(job, fileSystem))).toBeLessThan(blockCount / 10);
+    const job = createCompactionJob({ groups: [[1]], tableOptions });
+    expect(countAllocations(() => runToEnd(job, fileSystem))).toBeLessThan(blockCount / 10);
   });
 });

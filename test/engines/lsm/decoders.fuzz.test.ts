@@ -34,16 +34,16 @@ const TABLES = [false, true].map((compress) => {
 });
 
 test("a corrupted table is rejected, or returns the original value", () => {
-  let turn = 0;
+  let inputCount = 0;
   fuzz({
     samples: TABLES,
-    refusals: ["ENGINE_CORRUPTION"],
-    takes(input) {
+    rejectionCodes: ["ENGINE_CORRUPTION"],
+    accepts(input) {
       const fileSystem = new MemoryFileSystem(new Map([[PATH, input]]));
-      const facts = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
-      const { key, isDelete, value } = ENTRIES[turn++ % ENTRIES.length]!;
+      const metadata = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
+      const { key, isDelete, value } = ENTRIES[inputCount++ % ENTRIES.length]!;
       const seeker = new TableSeeker();
-      const found = openTable(fileSystem, facts).get(key, hashKey(key), ENTRIES.length, seeker);
+      const found = openTable(fileSystem, metadata).get(key, hashKey(key), ENTRIES.length, seeker);
       assert.strictEqual(found, isDelete ? LookupResult.tombstone : LookupResult.value);
       const { valueStart, valueLength } = seeker.inBlock;
       const read = seeker.block.subarray(valueStart, valueStart + valueLength);
@@ -59,21 +59,21 @@ test("a corrupted value file is rejected, or returns the original value", () => 
   const options = { ...PLAIN_TABLE, largeValueBytes: 8 };
   const { valueUses } = writeTable(fileSystem, ID, ENTRIES, options);
   const file = getValueFilePath(STORE_DIR, ID);
-  const pointers = pointersOf(fileSystem.readFileSync(PATH));
+  const pointers = readPointers(fileSystem.readFileSync(PATH));
   expect(pointers).toHaveLength(large.length);
-  let turn = 0;
+  let inputCount = 0;
   fuzz({
     samples: [fileSystem.readFileSync(file)],
-    refusals: ["ENGINE_CORRUPTION"],
-    takes(input) {
+    rejectionCodes: ["ENGINE_CORRUPTION"],
+    accepts(input) {
       const damaged = new MemoryFileSystem(new Map([[file, input]]));
       const files = new ValueFiles(
         () => damaged.openSync(file, "read"),
         () => {},
       );
       files.hold(valueUses);
-      const reader = new ValueReader(files.getFile, turn % 2 === 0);
-      const at = turn++ % large.length;
+      const reader = new ValueReader(files.getFile, inputCount % 2 === 0);
+      const at = inputCount++ % large.length;
       const { key, value } = large[at]!;
       const found = files.get(pointers[at]!, 0, key.length);
       assert.strictEqual(Buffer.compare(found, value), 0, "a wrong value was returned");
@@ -86,11 +86,11 @@ test("a corrupted value file is rejected, or returns the original value", () => 
 });
 
 /** Returns the value pointers of a table, in key order. */
-function pointersOf(content: Uint8Array): Uint8Array[] {
+function readPointers(content: Uint8Array): Uint8Array[] {
   const fileSystem = new MemoryFileSystem(new Map([[PATH, content]]));
-  const facts = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
+  const metadata = readTableMetadata(fileSystem.openSync(PATH, "read"), ID);
   const options = { reverse: false, start: undefined, aheadBytesMax: 4096, onRead: () => {} };
-  const feeder = new TableFeeder([openTable(fileSystem, facts)], options);
+  const feeder = new TableFeeder([openTable(fileSystem, metadata)], options);
   const found: Uint8Array[] = [];
   for (const source = new EntrySource(feeder, false, undefined); !source.done; source.advance()) {
     const { run, kind, valueStart, valueLength } = source;
@@ -100,7 +100,7 @@ function pointersOf(content: Uint8Array): Uint8Array[] {
   return found;
 }
 
-function firstBlocks(): Uint8Array[] {
+function readIndexBlocks(): Uint8Array[] {
   return TABLES.map((content) => {
     const fileSystem = new MemoryFileSystem(new Map([[PATH, content]]));
     const file = fileSystem.openSync(PATH, "read");
@@ -117,7 +117,7 @@ const FILTER =
 /**
  * Returns whether `isEntryBlock` accepts the block, and if so asserts that its entries are valid.
  */
-function takesBlock(block: Uint8Array): boolean {
+function checkEntryBlock(block: Uint8Array): boolean {
   if (!isEntryBlock(block)) return false;
   const run = new EntryRun();
   run.decode(block, 1);
@@ -139,7 +139,7 @@ function takesBlock(block: Uint8Array): boolean {
 }
 
 test("any bytes that isEntryBlock accepts decode to ordered entries", () => {
-  fuzz({ samples: firstBlocks(), refusals: [], takes: takesBlock });
+  fuzz({ samples: readIndexBlocks(), rejectionCodes: [], accepts: checkEntryBlock });
 });
 
 test.each([

@@ -35,7 +35,7 @@ export function byKeyThenNewest(left: Entry, right: Entry): number {
 }
 
 /** Formats an entry as text, for comparisons and failure messages. */
-export function show({ key, sequence, isDelete, value }: Entry): string {
+export function formatTestEntry({ key, sequence, isDelete, value }: Entry): string {
   const hex = Buffer.from(key).toString("hex");
   return `${hex}@${sequence}${isDelete ? " deleted" : `=${Buffer.from(value).toString("hex")}`}`;
 }
@@ -88,19 +88,19 @@ export function writeTable(
     const kind = isDelete ? EntryKind.delete : EntryKind.value;
     writer.add(isNewKey, key, 0, key.length, sequence, isOld, kind, value, 0, length);
   }
-  const facts = writer.finish();
+  const metadata = writer.finish();
   file.closeSync();
-  return facts;
+  return metadata;
 }
 
 export function openTable(
   fileSystem: FileSystem,
-  facts: TableMetadata,
+  metadata: TableMetadata,
   cache = new BlockCache(1024 * 1024),
   counters = createTableCounters(),
 ): Table {
-  const file = fileSystem.openSync(getTablePath(STORE_DIR, facts.id), "read");
-  return new Table(file, facts, cache, counters);
+  const file = fileSystem.openSync(getTablePath(STORE_DIR, metadata.id), "read");
+  return new Table(file, metadata, cache, counters);
 }
 
 /**
@@ -129,7 +129,7 @@ export function readGroups(groups: readonly (readonly Table[])[], reverse = fals
  * may exist elsewhere. If none can, the oldest kept version gets sequence number 0, or is dropped
  * if it is a tombstone. For a flush, `mayHoldOlder` is undefined.
  */
-export function keptOf(
+export function computeKeptEntries(
   entries: readonly Entry[],
   snapshots: readonly number[],
   mayHoldOlder: ((key: Uint8Array) => boolean) | undefined,
@@ -147,16 +147,16 @@ export function keptOf(
       const visible = versions.find(({ sequence }) => sequence <= snapshot);
       if (visible !== undefined) seen.add(visible);
     }
-    const ofKey = versions.filter((version) => seen.has(version));
-    const oldest = ofKey.at(-1)!;
+    const keptVersions = versions.filter((version) => seen.has(version));
+    const oldest = keptVersions.at(-1)!;
     const isSeenByAll = oldest.sequence <= (snapshots[0] ?? Number.POSITIVE_INFINITY);
     if (mayHoldOlder !== undefined && isSeenByAll) {
       if (oldest.sequence === 0 || !mayHoldOlder(key)) {
-        ofKey.pop();
-        if (!oldest.isDelete) ofKey.push({ ...oldest, sequence: 0 });
+        keptVersions.pop();
+        if (!oldest.isDelete) keptVersions.push({ ...oldest, sequence: 0 });
       }
     }
-    kept.push(...ofKey);
+    kept.push(...keptVersions);
   }
   return kept;
 }

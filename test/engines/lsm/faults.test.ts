@@ -9,16 +9,16 @@ import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { readManifest } from "../../../engines/storage/manifest.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, seeded } from "../support/stores.ts";
+import { bytes, createXorshift, readContents } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { places } from "./places.ts";
-import { expectOnlyListed, openTiny, settle, settled } from "./tiny-levels.ts";
+import { samplePositions } from "./sample-positions.ts";
+import { expectOnlyListed, expectSettled, openTiny, settle } from "./tiny-levels.ts";
 
 const STEPS = 260;
 const KEYS = 90;
 
 /** Records the name of the call that failed. */
-class OneFault extends FaultyFileSystem {
+class RecordingFileSystem extends FaultyFileSystem {
   failed = "none";
 
   override step(name: string, before?: () => void): void {
@@ -32,7 +32,7 @@ class OneFault extends FaultyFileSystem {
 }
 
 /** While `isFull` is set, creating a table fails with ENOSPC, but logs can still be written. */
-class NoTables extends MemoryFileSystem {
+class FullForTablesFileSystem extends MemoryFileSystem {
   isFull = false;
 
   override openSync(filePath: string, mode: OpenMode): File {
@@ -44,16 +44,16 @@ class NoTables extends MemoryFileSystem {
 }
 
 /** Once armed, fails the creation of a table, and then the folder sync after a later manifest. */
-class TwoFaults extends MemoryFileSystem {
-  next: "none" | "table" | "manifest" | "folder" = "none";
+class DoubleFaultFileSystem extends MemoryFileSystem {
+  nextFault: "none" | "table" | "manifest" | "folder" = "none";
   /** The numbers of table creations, and then of manifest replacements, that still succeed. */
   tablesSpared = 0;
   manifestsSpared = 0;
 
   override openSync(filePath: string, mode: OpenMode): File {
     const isTable = mode === "create" && filePath.endsWith(".sst");
-    if (isTable && this.next === "table" && this.tablesSpared-- === 0) {
-      this.next = "manifest";
+    if (isTable && this.nextFault === "table" && this.tablesSpared-- === 0) {
+      this.nextFault = "manifest";
       throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
     }
     return super.openSync(filePath, mode);
@@ -61,29 +61,33 @@ class TwoFaults extends MemoryFileSystem {
 
   override renameSync(from: string, to: string): void {
     super.renameSync(from, to);
-    const isDue = this.next === "manifest" && to.endsWith("MANIFEST");
-    if (isDue && this.manifestsSpared-- === 0) this.next = "folder";
+    const isDue = this.nextFault === "manifest" && to.endsWith("MANIFEST");
+    if (isDue && this.manifestsSpared-- === 0) this.nextFault = "folder";
   }
 
   override syncDirSync(dir: string): void {
-    if (this.next === "folder") {
-      this.next = "none";
+    if (this.nextFault === "folder") {
+      this.nextFault = "none";
       throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
     }
     super.syncDirSync(dir);
   }
 }
 
-interface Failing {
+interface FaultRun {
   readonly engine: Engine;
   readonly acknowledged: Map<string, string>;
   readonly codes: Set<string>;
 }
 
 /** Keeps writing despite errors, each of which must be an EngineError. */
-async function writeThrough({ engine, acknowledged, codes }: Failing, steps: number, seed: number) {
-  const random = seeded(seed);
-  const note = (error: unknown) => {
+async function writeDespiteErrors(
+  { engine, acknowledged, codes }: FaultRun,
+  steps: number,
+  seed: number,
+) {
+  const random = createXorshift(seed);
+  const recordError = (error: unknown) => {
     expect(error, String(error)).toBeInstanceOf(EngineError);
     codes.add((error as EngineError).code);
   };
@@ -96,38 +100,38 @@ async function writeThrough({ engine, acknowledged, codes }: Failing, steps: num
       if (isDelete) acknowledged.delete(key);
       else acknowledged.set(key, value);
     } catch (error) {
-      note(error);
+      recordError(error);
     }
-    if (step % 100 === 99) await engine.compact().catch(note);
+    if (step % 100 === 99) await engine.compact().catch(recordError);
   }
   await settle();
 }
 
 describe("lsm when two parts of a compaction fail", () => {
   it("keeps every file that the manifest may list", async () => {
-    const fileSystem = new TwoFaults();
+    const fileSystem = new DoubleFaultFileSystem();
     const acknowledged = new Map<string, string>();
     const engine = await openTiny(fileSystem);
-    await writeThrough({ engine, acknowledged, codes: new Set() }, STEPS, 5);
+    await writeDespiteErrors({ engine, acknowledged, codes: new Set() }, STEPS, 5);
     for (let i = 0; i < KEYS; i++) {
       const key = `key${String(i).padStart(3, "0")}`;
       await engine.put(bytes(key), bytes("again"));
       acknowledged.set(key, "again");
     }
     await settle();
-    fileSystem.next = "table";
+    fileSystem.nextFault = "table";
     // Spares the table of the flush. The fault hits one of three parts that are merged at once.
     fileSystem.tablesSpared = 1;
     fileSystem.manifestsSpared = 1;
     await expect(engine.compact()).rejects.toThrow();
-    expect(fileSystem.next, "both faults must have been injected").toBe("none");
-    const there = fileSystem.listSync(STORE_DIR);
+    expect(fileSystem.nextFault, "both faults must have been injected").toBe("none");
+    const present = fileSystem.listSync(STORE_DIR);
     const listed = readManifest(fileSystem, STORE_DIR)!.map(({ name }) => name);
-    expect(listed.filter((name) => !there.includes(name))).toEqual([]);
+    expect(listed.filter((name) => !present.includes(name))).toEqual([]);
     await engine.close().catch(() => {});
-    const again = await openTiny(fileSystem);
-    expect(await contents(again)).toEqual(new Map([...acknowledged].sort()));
-    await again.close();
+    const reopened = await openTiny(fileSystem);
+    expect(await readContents(reopened)).toEqual(new Map([...acknowledged].sort()));
+    await reopened.close();
   });
 });
 
@@ -140,43 +144,47 @@ describe("lsm when one file system call fails", () => {
   ])(
     "with %s, reports the error, loses nothing, and continues without a reopen: %o",
     async (code, settings, shift) => {
-      const whole = new FaultyFileSystem({}, new MemoryFileSystem());
-      const plain = await openTiny(whole, { settings });
-      const first = whole.operations + 1;
-      await writeThrough({ engine: plain, acknowledged: new Map(), codes: new Set() }, STEPS, 5);
-      const last = whole.operations;
-      await plain.close();
+      const reference = new FaultyFileSystem({}, new MemoryFileSystem());
+      const referenceEngine = await openTiny(reference, { settings });
+      const first = reference.operations + 1;
+      await writeDespiteErrors(
+        { engine: referenceEngine, acknowledged: new Map(), codes: new Set() },
+        STEPS,
+        5,
+      );
+      const last = reference.operations;
+      await referenceEngine.close();
       const seen = new Set<string>();
-      for (const failAt of places(first, last, shift)) {
-        const what = `${code} at operation ${failAt} of ${last}`;
+      for (const failAt of samplePositions(first, last, shift)) {
+        const label = `${code} at operation ${failAt} of ${last}`;
         const memory = new MemoryFileSystem();
-        const fileSystem = new OneFault({ failAt, code, partial: 0.5 }, memory);
+        const fileSystem = new RecordingFileSystem({ failAt, code, partial: 0.5 }, memory);
         const acknowledged = new Map<string, string>();
         const codes = new Set<string>();
         const engine = await openTiny(fileSystem, { settings });
-        await writeThrough({ engine, acknowledged, codes }, STEPS, 5);
-        expect(await contents(engine), what).toEqual(acknowledged);
+        await writeDespiteErrors({ engine, acknowledged, codes }, STEPS, 5);
+        expect(await readContents(engine), label).toEqual(acknowledged);
         if (!codes.has("ENGINE_READ_ONLY")) {
           const later = new Set<string>();
-          await writeThrough({ engine, acknowledged, codes: later }, 60, 6);
-          expect([...later], `${what}: errors of later writes`).toEqual([]);
+          await writeDespiteErrors({ engine, acknowledged, codes: later }, 60, 6);
+          expect([...later], `${label}: errors of later writes`).toEqual([]);
           await engine.compact();
           await settle();
-          expect(await contents(engine), what).toEqual(acknowledged);
-          expect((await engine.verify()).problems, what).toEqual([]);
+          expect(await readContents(engine), label).toEqual(acknowledged);
+          expect((await engine.verify()).problems, label).toEqual([]);
           // A file that could not be removed is removed at the next open.
           if (fileSystem.failed !== "remove")
-            expectOnlyListed(memory, `${what}, after later writes`);
+            expectOnlyListed(memory, `${label}, after later writes`);
         }
-        await engine.close().catch((error) => expect(error, what).toBeInstanceOf(EngineError));
-        expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
-        fileSystem.bury();
-        const again = await openTiny(memory, { settings });
-        expect(await contents(again), `${what}: after reopening`).toEqual(acknowledged);
+        await engine.close().catch((error) => expect(error, label).toBeInstanceOf(EngineError));
+        expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
+        fileSystem.simulateExit();
+        const reopened = await openTiny(memory, { settings });
+        expect(await readContents(reopened), `${label}: after reopening`).toEqual(acknowledged);
         await settle();
-        expectOnlyListed(memory, what);
-        await again.close();
-        for (const each of codes) seen.add(each);
+        expectOnlyListed(memory, label);
+        await reopened.close();
+        for (const errorCode of codes) seen.add(errorCode);
       }
       expect([...seen].sort()).toEqual(
         [code === "EIO" ? "ENGINE_IO" : "ENGINE_NO_SPACE", "ENGINE_READ_ONLY"].sort(),
@@ -191,13 +199,13 @@ describe("lsm when one file system call fails", () => {
     ["sync", "one"],
   ])(
     "at durability %s with grouping %s, becomes read-only if a manifest may not be durable",
-    async (level, by) => {
-      const options = { durability: level, writeGrouping: by };
+    async (level, grouping) => {
+      const options = { durability: level, writeGrouping: grouping };
       const counted = new FaultyFileSystem({ only: "syncDir" }, new MemoryFileSystem());
       await (await openTiny(counted, options)).close();
       let readOnly = 0;
       for (let failAt = counted.operations; failAt < 40; failAt++) {
-        const what = `folder sync ${failAt}`;
+        const label = `folder sync ${failAt}`;
         const memory = new MemoryFileSystem();
         const fileSystem = new FaultyFileSystem({ failAt, code: "EIO", only: "syncDir" }, memory);
         const engine = await openTiny(fileSystem, options);
@@ -206,7 +214,7 @@ describe("lsm when one file system call fails", () => {
         const codes: string[] = [];
         for (let i = 10; i < 40; i++) {
           try {
-            await settled(engine.put(bytes(`key${i}`), value), `${what}, write ${i}`);
+            await expectSettled(engine.put(bytes(`key${i}`), value), `${label}, write ${i}`);
             kept.push(`key${i}`);
           } catch (error) {
             if (!(error instanceof EngineError)) throw error;
@@ -214,31 +222,31 @@ describe("lsm when one file system call fails", () => {
           }
           // Some background work finishes before the next write, and some runs concurrently with
           // it.
-          for (let turn = i % 9; turn > 0; turn--) await undefined;
+          for (let microtask = i % 9; microtask > 0; microtask--) await undefined;
         }
         await settle();
         const first = codes.indexOf("ENGINE_READ_ONLY");
         if (first >= 0) {
           readOnly++;
-          expect(new Set(codes.slice(first)), what).toEqual(new Set(["ENGINE_READ_ONLY"]));
+          expect(new Set(codes.slice(first)), label).toEqual(new Set(["ENGINE_READ_ONLY"]));
         }
-        expect([...(await contents(engine)).keys()], what).toEqual(kept);
+        expect([...(await readContents(engine)).keys()], label).toEqual(kept);
         await engine.close().catch(() => {});
-        expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
-        fileSystem.bury();
-        const again = await openTiny(memory);
-        const found = [...(await contents(again)).keys()];
-        expect(found, what).toEqual(kept);
+        expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
+        fileSystem.simulateExit();
+        const reopened = await openTiny(memory);
+        const found = [...(await readContents(reopened)).keys()];
+        expect(found, label).toEqual(kept);
         await settle();
-        expectOnlyListed(memory, what);
-        await again.close();
+        expectOnlyListed(memory, label);
+        await reopened.close();
       }
       expect(readOnly).toBeGreaterThan(5);
     },
   );
 
   it("rejects writers that wait for a failed flush, and resumes when space is freed", async () => {
-    const fileSystem = new NoTables();
+    const fileSystem = new FullForTablesFileSystem();
     const engine = await openTiny(fileSystem);
     const value = bytes("v".repeat(10_000));
     const kept: string[] = [];
@@ -255,15 +263,15 @@ describe("lsm when one file system call fails", () => {
           codes.push(error.code);
         }
       });
-      for (const write of writes) await settled(write, "a writer");
+      for (const write of writes) await expectSettled(write, "a writer");
       if (isFull) expect(codes.length).toBeGreaterThan(5);
       expect(new Set(codes)).toEqual(new Set(isFull ? ["ENGINE_NO_SPACE"] : []));
-      expect([...(await contents(engine)).keys()].sort()).toEqual([...kept].sort());
+      expect([...(await readContents(engine)).keys()].sort()).toEqual([...kept].sort());
     }
     await engine.close();
-    const again = await openTiny(fileSystem);
-    expect((await contents(again)).size).toBe(kept.length);
-    await again.close();
+    const reopened = await openTiny(fileSystem);
+    expect((await readContents(reopened)).size).toBe(kept.length);
+    await reopened.close();
   });
 
   it("leaves no stray logs when a full disk fails repeated memtable switches", async () => {
@@ -283,7 +291,7 @@ describe("lsm when one file system call fails", () => {
     const logs = memory.listSync("/store").filter((name) => name.endsWith(".log"));
     expect(logs.length).toBe(before);
     await engine.put(bytes("c"), value);
-    expect((await contents(engine)).size).toBe(3);
+    expect((await readContents(engine)).size).toBe(3);
     await engine.close();
   });
 });

@@ -18,9 +18,9 @@ describe("the filter bits per key of each run", () => {
     // to the run sizes.
     const bits = runs.map((_, at) => computeRunFilterBits(runs, at, 10, "bloom"));
     expect(bits).toEqual([18, 14, 9]);
-    const all = runs.reduce((sum, keys) => sum + keys, 0);
-    const used = runs.reduce((sum, keys, at) => sum + keys * bits[at]!, 0);
-    expect(Math.abs(used / all - 10)).toBeLessThan(0.6);
+    const totalKeys = runs.reduce((sum, keys) => sum + keys, 0);
+    const totalBits = runs.reduce((sum, keys, at) => sum + keys * bits[at]!, 0);
+    expect(Math.abs(totalBits / totalKeys - 10)).toBeLessThan(0.6);
   });
 
   it("are equal for runs of equal size, and zero for a run that is too large", () => {
@@ -34,17 +34,17 @@ describe("the filter bits per key of each run", () => {
 });
 
 /** Reads absent keys between existing ones, and returns the false positives per get. */
-async function falsePositives(settings: Record<string, string | boolean>) {
+async function measureFalsePositives(settings: Record<string, string | boolean>) {
   const fileSystem = new MemoryFileSystem();
   const sizes = { tiered: true, memtableBytes: 65_536, level0Trigger: 6 };
   const cacheBytes = 1024 * 1024;
   const options = { fileSystem, cacheBytes, settings: { ...sizes, ...settings } };
   const engine = await open(lsmModule, STORE_DIR, options);
-  const key = (i: number) => bytes(String(i).padStart(8, "0"));
+  const makeKey = (i: number) => bytes(String(i).padStart(8, "0"));
   // A permutation, so that each run covers the whole range.
-  for (let i = 0; i < KEYS; i++) await engine.put(key(((i * 7919) % KEYS) * 10), bytes("v"));
+  for (let i = 0; i < KEYS; i++) await engine.put(makeKey(((i * 7919) % KEYS) * 10), bytes("v"));
   const before = engine.stats();
-  for (let i = 0; i < KEYS; i++) expect(engine.get(key(i * 10 + 1))).toBeUndefined();
+  for (let i = 0; i < KEYS; i++) expect(engine.get(makeKey(i * 10 + 1))).toBeUndefined();
   const after = engine.stats();
   const runs = after.levels!.reduce(
     (sum, { files }, i) => sum + (i === 0 ? files : +(files > 0)),
@@ -56,9 +56,9 @@ async function falsePositives(settings: Record<string, string | boolean>) {
 }
 
 test("fuse filters and per-run filter bits each reduce a store's false positives", async () => {
-  const plain = await falsePositives({});
-  const fuse = await falsePositives({ filter: "fuse" });
-  const byRun = await falsePositives({ filter: "fuse", filterBitsByRun: true });
+  const plain = await measureFalsePositives({});
+  const fuse = await measureFalsePositives({ filter: "fuse" });
+  const byRun = await measureFalsePositives({ filter: "fuse", filterBitsByRun: true });
   expect([plain.runs, fuse.runs, byRun.runs]).toEqual([4, 4, 4]);
   expect(fuse.perGet).toBeLessThan(plain.perGet / 2);
   expect(byRun.perGet).toBeLessThan(plain.perGet / 4);

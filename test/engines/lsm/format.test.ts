@@ -10,7 +10,7 @@ import { readManifest, writeManifest } from "../../../engines/storage/manifest.t
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, text } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { openTable, put, readGroups, show, tombstone, writeTable } from "./entries.ts";
+import { formatTestEntry, openTable, put, readGroups, tombstone, writeTable } from "./entries.ts";
 
 const PAGE = fs.readFileSync(new URL("../../../engines/lsm/FORMAT.md", import.meta.url), "utf8");
 const ID = 3;
@@ -22,12 +22,12 @@ const ENTRIES = [
 ];
 
 /** Returns the contents of the page's first code block with the given language tag. */
-function blockOf(mark: string): string {
-  return new RegExp(`\`\`\`${mark}\\n([\\s\\S]*?)\`\`\``).exec(PAGE)![1]!;
+function readCodeBlock(tag: string): string {
+  return new RegExp(`\`\`\`${tag}\\n([\\s\\S]*?)\`\`\``).exec(PAGE)![1]!;
 }
 
-function exampleFile(mark = "hex"): Uint8Array {
-  const digits = blockOf(mark)
+function parseExampleFile(tag = "hex"): Uint8Array {
+  const digits = readCodeBlock(tag)
     .replaceAll(/^[0-9a-f]{4} {2}/gm, "")
     .replaceAll(/\s/g, "");
   return Uint8Array.from(Buffer.from(digits, "hex"));
@@ -35,11 +35,11 @@ function exampleFile(mark = "hex"): Uint8Array {
 
 describe("the FORMAT.md of lsm", () => {
   it("has an example table that decodes as described", () => {
-    const content = exampleFile();
+    const content = parseExampleFile();
     const fileSystem = new MemoryFileSystem(new Map([[getTablePath(STORE_DIR, ID), content]]));
     const file = fileSystem.openSync(getTablePath(STORE_DIR, ID), "read");
-    const facts = readTableMetadata(file, ID);
-    expect(facts).toMatchObject({
+    const metadata = readTableMetadata(file, ID);
+    expect(metadata).toMatchObject({
       indexOffset: 161,
       indexLength: 25,
       filterOffset: 92,
@@ -54,28 +54,28 @@ describe("the FORMAT.md of lsm", () => {
       baseSequence: 7,
       maxSequence: 9,
     });
-    expect([text(facts.smallest), text(facts.largest)]).toEqual(["key1", "kiwi"]);
-    const table = openTable(fileSystem, facts);
-    expect(readGroups([[table]]).map(show)).toEqual(ENTRIES.map(show));
+    expect([text(metadata.smallest), text(metadata.largest)]).toEqual(["key1", "kiwi"]);
+    const table = openTable(fileSystem, metadata);
+    expect(readGroups([[table]]).map(formatTestEntry)).toEqual(ENTRIES.map(formatTestEntry));
     expect(table.map().index.offsets).toEqual(Float64Array.of(0, 0x47, 0x5c));
   });
 
   it("has an example table that the engine writes byte for byte", () => {
     const fileSystem = new MemoryFileSystem();
     writeTable(fileSystem, ID, ENTRIES, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
-    expect(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toEqual(exampleFile());
+    expect(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toEqual(parseExampleFile());
   });
 
   it("lists the correct bytes at each offset", () => {
-    const content = exampleFile();
+    const content = parseExampleFile();
     const rows = [...PAGE.matchAll(/^\| 0x([0-9a-f]+) +\| (.*?) +\|/gm)];
     expect(rows.length).toBeGreaterThan(12);
     for (const [row, offset, cell] of rows) {
       let at = Number.parseInt(offset!, 16);
       for (const [, shown] of cell!.matchAll(/`([^`]*)`/g)) {
         const hex = shown!.replaceAll(/[ .]/g, "");
-        const there = Buffer.from(content.subarray(at, at + hex.length / 2)).toString("hex");
-        expect(there, row).toBe(hex);
+        const actual = Buffer.from(content.subarray(at, at + hex.length / 2)).toString("hex");
+        expect(actual, row).toBe(hex);
         // The offsets after an ellipsis are unknown.
         if (shown!.includes("...")) break;
         at += hex.length / 2;
@@ -84,11 +84,11 @@ describe("the FORMAT.md of lsm", () => {
   });
 
   it("has an example manifest that round-trips", () => {
-    const example = blockOf("manifest");
+    const example = readCodeBlock("manifest");
     const fileSystem = new MemoryFileSystem(new Map([[`${STORE_DIR}/MANIFEST`, bytes(example)]]));
     const entries = readManifest(fileSystem, STORE_DIR)!;
     expect(entries).toEqual([
-      { name: "000003.sst", sizeBytes: exampleFile().length, level: 1 },
+      { name: "000003.sst", sizeBytes: parseExampleFile().length, level: 1 },
       { name: "000005.log", sizeBytes: 65_536 },
       { name: "000006.log", sizeBytes: undefined },
     ]);
@@ -101,7 +101,7 @@ describe("the FORMAT.md of lsm", () => {
     const options = { blockBytes: 64, filterBitsPerKey: 0, compress: false, largeValueBytes: 16 };
     writeTable(fileSystem, ID, [put(bytes("key1"), 9, bytes("0123456789abcdef"))], options);
     const written = fileSystem.readFileSync(getValueFilePath(STORE_DIR, ID));
-    expect(written).toEqual(exampleFile("values"));
+    expect(written).toEqual(parseExampleFile("values"));
     const [, entry] = /The entry of its table is `([0-9a-f ]+)`/.exec(PAGE)!;
     const table = Buffer.from(fileSystem.readFileSync(getTablePath(STORE_DIR, ID))).toString("hex");
     expect(table.startsWith(entry!.replaceAll(" ", ""))).toBe(true);

@@ -12,15 +12,15 @@ import { bytes, open, text } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import { openTable, put, writeTable } from "./entries.ts";
 
-const ABSENT = 300_000;
+const ABSENT_KEYS = 300_000;
 
-function hashesOf(prefix: string, count: number): Uint32Array {
+function hashKeys(prefix: string, count: number): Uint32Array {
   return Uint32Array.from({ length: count }, (_, i) => hashKey(bytes(`${prefix}${i}`)));
 }
 
 describe("a fuse filter", () => {
   it.each([1, 2, 3, 7, 100, 5000, 30_000])("of %i keys has no false negatives", (count) => {
-    const hashes = hashesOf("key", count);
+    const hashes = hashKeys("key", count);
     for (let bits = 2; bits <= 18; bits++) {
       const filter = new FuseFilter(buildFuse(hashes.slice(), bits), computeFuseWidth(bits));
       const lost = hashes.find((hash) => !filter.mayContain(hash));
@@ -38,14 +38,16 @@ describe("a fuse filter", () => {
   ])(
     "at %i bits per key has %i-bit fingerprints, and the matching false-positive rate",
     (bits, width) => {
-      const present = hashesOf("key", 100_000);
+      const present = hashKeys("key", 100_000);
       const built = buildFuse(present.slice(), bits);
       expect(computeFuseWidth(bits)).toBe(width);
       expect((built.length * 8) / present.length).toBeLessThan(1.2 * width);
       const filter = new FuseFilter(built, width);
-      const positives = hashesOf("other", ABSENT).filter((hash) => filter.mayContain(hash)).length;
+      const positives = hashKeys("other", ABSENT_KEYS).filter((hash) =>
+        filter.mayContain(hash),
+      ).length;
       // Allows four standard deviations, plus the roughly 1 in 100,000 keys whose hashes collide.
-      const expected = ABSENT / 2 ** width;
+      const expected = ABSENT_KEYS / 2 ** width;
       expect(Math.abs(positives - expected)).toBeLessThan(4 * Math.sqrt(expected) + 30);
     },
   );
@@ -75,19 +77,19 @@ test("a table records its filter kind, and a filter of unknown kind is ignored",
   const fileSystem = new MemoryFileSystem();
   const entries = Array.from({ length: 50 }, (_, i) => put(bytes(`k${10 + i}`), 1, bytes("v")));
   const { id } = writeTable(fileSystem, 3, entries, FUSE);
-  const facts = readTableMetadata(fileSystem.openSync(getTablePath(STORE_DIR, id), "read"), id);
-  expect(facts).toMatchObject({ filterKind: 1, filterProbes: 8 });
-  const { filter } = openTable(fileSystem, facts).map();
+  const metadata = readTableMetadata(fileSystem.openSync(getTablePath(STORE_DIR, id), "read"), id);
+  expect(metadata).toMatchObject({ filterKind: 1, filterProbes: 8 });
+  const { filter } = openTable(fileSystem, metadata).map();
   expect(filter?.mayContain(hashKey(bytes("k10")))).toBe(true);
   const absent = Array.from({ length: 100 }, (_, i) => hashKey(bytes(`absent${i}`)));
   expect(absent.filter((hash) => filter!.mayContain(hash)).length).toBeLessThan(10);
-  expect(openTable(fileSystem, { ...facts, filterKind: 7 }).map().filter).toBeUndefined();
-  expect(openFilter({ ...facts, filterLength: 0 }, new Uint8Array(0))).toBeUndefined();
+  expect(openTable(fileSystem, { ...metadata, filterKind: 7 }).map().filter).toBeUndefined();
+  expect(openFilter({ ...metadata, filterLength: 0 }, new Uint8Array(0))).toBeUndefined();
 });
 
 test("a folder gets format 3 with its first fuse filter, and keeps it", async () => {
   const fileSystem = new MemoryFileSystem();
-  const mark = () => text(fileSystem.readFileSync(`${STORE_DIR}/ENGINE`));
+  const readMarker = () => text(fileSystem.readFileSync(`${STORE_DIR}/ENGINE`));
   const write = async (settings: object) => {
     const engine = await open(lsmModule, STORE_DIR, { fileSystem, settings: { ...settings } });
     for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes(`value${i}`));
@@ -95,15 +97,15 @@ test("a folder gets format 3 with its first fuse filter, and keeps it", async ()
     await engine.close();
   };
   await write({});
-  expect(mark()).toMatch(/^ringbench-engine lsm 1\n/);
+  expect(readMarker()).toMatch(/^ringbench-engine lsm 1\n/);
   await write({ filter: "fuse" });
-  expect(mark()).toMatch(/^ringbench-engine lsm 3\n/);
+  expect(readMarker()).toMatch(/^ringbench-engine lsm 3\n/);
   // The format stays 3 even after all tables have Bloom filters again, or value files.
   await write({ filter: "bloom", largeValueBytes: 64 });
-  expect(mark()).toMatch(/^ringbench-engine lsm 3\n/);
+  expect(readMarker()).toMatch(/^ringbench-engine lsm 3\n/);
   const engine = await open(lsmModule, STORE_DIR, { fileSystem });
   expect(text((await engine.get(bytes("key42")))!)).toBe("value42");
   await engine.close();
-  const wrong = open(lsmModule, STORE_DIR, { fileSystem, settings: { filter: "cuckoo" } });
-  await expect(wrong).rejects.toThrow("must be bloom or fuse, got cuckoo");
+  const opening = open(lsmModule, STORE_DIR, { fileSystem, settings: { filter: "cuckoo" } });
+  await expect(opening).rejects.toThrow("must be bloom or fuse, got cuckoo");
 });

@@ -4,21 +4,21 @@ import { bytes } from "../support/stores.ts";
 
 const KEYS = 700;
 
-export function writtenKey(i: number): Uint8Array {
+export function makeWriterKey(i: number): Uint8Array {
   return bytes(`key${String((i * 37) % KEYS).padStart(4, "0")}`);
 }
 
 /** Returns undefined if write `i` is a delete. */
-export function writtenValue(i: number): Uint8Array | undefined {
+export function makeWriterValue(i: number): Uint8Array | undefined {
   return i % 6 === 5 ? undefined : bytes(`${i}:${"v".repeat(900)}`);
 }
 
 /** Returns the state after the first `count` writes: the last value of each key, as text. */
-export function stateAfter(count: number): Map<string, string> {
+export function computeStateAfterWrites(count: number): Map<string, string> {
   const state = new Map<string, string>();
   for (let i = 0; i < count; i++) {
-    const key = new TextDecoder().decode(writtenKey(i));
-    const value = writtenValue(i);
+    const key = new TextDecoder().decode(makeWriterKey(i));
+    const value = makeWriterValue(i);
     if (value === undefined) state.delete(key);
     else state.set(key, new TextDecoder().decode(value));
   }

@@ -9,22 +9,29 @@ import type { File } from "../../../engines/storage/filesystem.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { encodeRecord, hashKey, RecordKind } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { byKeyThenNewest, type Entry, put, randomKey, show, tombstone } from "./entries.ts";
+import {
+  byKeyThenNewest,
+  type Entry,
+  formatTestEntry,
+  put,
+  randomKey,
+  tombstone,
+} from "./entries.ts";
 
-const NOW = Number.POSITIVE_INFINITY;
+const LATEST = Number.POSITIVE_INFINITY;
 
-function anyFile(): File {
+function createLogFile(): File {
   const fileSystem = new MemoryFileSystem();
   fileSystem.makeDirSync(STORE_DIR);
   return fileSystem.openSync(`${STORE_DIR}/000001.log`, "create");
 }
 
 /** A memtable with a stand-in for its log, and a list of the entries that it should contain. */
-class Subject {
+class TestMemtable {
   readonly image = LogImage.allocate(1024 * 1024);
-  readonly memtable = new Memtable({ id: 1, file: anyFile() }, this.image);
+  readonly memtable = new Memtable({ id: 1, file: createLogFile() }, this.image);
   #end = LOG_HEADER_BYTES;
   #committedEnd = LOG_HEADER_BYTES;
   #sequence = 0;
@@ -60,7 +67,7 @@ class Subject {
   }
 
   /** Returns the entries that a reader at `sequence` must see, in key order. */
-  visible(sequence: number): Entry[] {
+  listVisible(sequence: number): Entry[] {
     const newest = new Map<string, Entry>();
     for (const entry of this.entries) {
       if (entry.sequence <= sequence) newest.set(Buffer.from(entry.key).toString("hex"), entry);
@@ -70,7 +77,7 @@ class Subject {
 
   get(key: Uint8Array, sequence: number): string | undefined {
     const offset = this.memtable.findAtSequence(hashKey(key), key, sequence);
-    return offset === 0 ? undefined : show(this.#entryAt(offset));
+    return offset === 0 ? undefined : formatTestEntry(this.#entryAt(offset));
   }
 
   scan(sequence: number, reverse: boolean): string[] {
@@ -80,7 +87,7 @@ class Subject {
     for (; !source.done; source.advance()) {
       const { run, keyStart, keyLength, isDelete, valueStart, valueLength } = source;
       seen.push(
-        show({
+        formatTestEntry({
           key: run.keys.slice(keyStart, keyStart + keyLength),
           sequence: source.sequence,
           isDelete,
@@ -102,22 +109,29 @@ class Subject {
   }
 }
 
-function expectAsOf(subject: Subject, sequence: number, keys: Iterable<Uint8Array>, what: string) {
-  const visible = subject.visible(sequence);
-  const expected = new Map(visible.map((e) => [Buffer.from(e.key).toString("hex"), show(e)]));
+function expectStateAt(
+  subject: TestMemtable,
+  sequence: number,
+  keys: Iterable<Uint8Array>,
+  label: string,
+) {
+  const visible = subject.listVisible(sequence);
+  const expected = new Map(
+    visible.map((e) => [Buffer.from(e.key).toString("hex"), formatTestEntry(e)]),
+  );
   for (const key of keys) {
     const found = subject.get(key, sequence);
-    expect(found, what).toBe(expected.get(Buffer.from(key).toString("hex")));
+    expect(found, label).toBe(expected.get(Buffer.from(key).toString("hex")));
   }
-  expect(subject.scan(sequence, false), what).toEqual(visible.map(show));
-  expect(subject.scan(sequence, true), what).toEqual(visible.map(show).reverse());
+  expect(subject.scan(sequence, false), label).toEqual(visible.map(formatTestEntry));
+  expect(subject.scan(sequence, true), label).toEqual(visible.map(formatTestEntry).reverse());
 }
 
 describe("a memtable", () => {
   it("serves every open snapshot correctly after random writes and rollbacks", () => {
     for (let seed = 1; seed <= 25; seed++) {
-      const random = seeded(seed);
-      const subject = new Subject();
+      const random = createXorshift(seed);
+      const subject = new TestMemtable();
       const keys = Array.from({ length: 30 }, () => randomKey(random));
       for (let step = 0; step < 150; step++) {
         const action = random(20);
@@ -132,15 +146,15 @@ describe("a memtable", () => {
           subject.snapshots.add(subject.sequence);
         } else subject.snapshots.delete([...subject.snapshots][0] ?? -1);
         if (step % 10 !== 0) continue;
-        const what = `seed ${seed}, step ${step}`;
-        for (const sequence of [NOW, ...subject.snapshots])
-          expectAsOf(subject, sequence, keys, what);
+        const label = `seed ${seed}, step ${step}`;
+        for (const sequence of [LATEST, ...subject.snapshots])
+          expectStateAt(subject, sequence, keys, label);
       }
     }
   });
 
   it("does not return another key's record where an overwrite was rolled back", () => {
-    const subject = new Subject();
+    const subject = new TestMemtable();
     subject.write(bytes("k1"), bytes("one"));
     subject.commit();
     subject.snapshots.add(1);
@@ -149,32 +163,32 @@ describe("a memtable", () => {
     subject.write(bytes("k2"), bytes("new"));
     subject.commit();
     expect(subject.get(bytes("k2"), 1)).toBeUndefined();
-    expectAsOf(subject, 1, [bytes("k1"), bytes("k2")], "at sequence 1");
+    expectStateAt(subject, 1, [bytes("k1"), bytes("k2")], "at sequence 1");
   });
 
   it("keeps many keys in order, and finds all of them after it has grown", () => {
-    const subject = new Subject();
-    const random = seeded(2);
+    const subject = new TestMemtable();
+    const random = createXorshift(2);
     const keys = Array.from({ length: 13_000 }, () => bytes(`${random(2 ** 30)}`));
     for (const [i, key] of keys.entries()) {
       subject.write(key, bytes(`${i}`));
-      if (i === 100) expect(subject.scan(NOW, false)).toHaveLength(101);
+      if (i === 100) expect(subject.scan(LATEST, false)).toHaveLength(101);
     }
     subject.commit();
-    expectAsOf(subject, NOW, keys, "all");
+    expectStateAt(subject, LATEST, keys, "all");
     const { memoryBytes } = subject.memtable;
     expect(memoryBytes).toBeGreaterThan(subject.image.capacityBytes);
   });
 
   it("keeps the position of a scan while keys are added or rolled back", () => {
     for (const reverse of [false, true]) {
-      const subject = new Subject();
+      const subject = new TestMemtable();
       for (let i = 0; i < 400; i++)
         subject.write(bytes(`key${String(i * 2).padStart(4, "0")}`), bytes("v"));
       subject.commit();
-      const asOf = subject.sequence;
-      const feeder = new MemtableFeeder(subject.memtable, asOf, reverse, undefined);
-      subject.snapshots.add(asOf);
+      const snapshotSequence = subject.sequence;
+      const feeder = new MemtableFeeder(subject.memtable, snapshotSequence, reverse, undefined);
+      subject.snapshots.add(snapshotSequence);
       const source = new EntrySource(feeder, reverse, undefined, new EntryRun());
       const seen: string[] = [];
       for (let step = 0; !source.done; step++) {
@@ -185,23 +199,25 @@ describe("a memtable", () => {
         else subject.commit();
         source.advance();
       }
-      const expected = subject.visible(asOf).map(({ key }) => new TextDecoder().decode(key));
+      const expected = subject
+        .listVisible(snapshotSequence)
+        .map(({ key }) => new TextDecoder().decode(key));
       expect(seen).toEqual(reverse ? expected.reverse() : expected);
     }
   });
 
   it("is rebuilt from its log with the same contents", () => {
-    const subject = new Subject();
+    const subject = new TestMemtable();
     for (let i = 0; i < 300; i++)
       subject.write(bytes(`key${i % 70}`), i % 5 === 0 ? undefined : bytes(`${i}`));
     const last = subject.memtable.find(hashKey(bytes("key19")), bytes("key19"));
     expect(last).toBeGreaterThan(0);
     let end = LOG_HEADER_BYTES;
     for (const { key, value } of subject.entries) end += (20 + key.length + value.length + 3) & ~3;
-    const again = Memtable.fromRecoveredLog(subject.memtable.log, subject.image, end);
+    const rebuilt = Memtable.fromRecoveredLog(subject.memtable.log, subject.image, end);
     for (let i = 0; i < 70; i++) {
       const key = bytes(`key${i}`);
-      expect(again.find(hashKey(key), key)).toBe(subject.memtable.find(hashKey(key), key));
+      expect(rebuilt.find(hashKey(key), key)).toBe(subject.memtable.find(hashKey(key), key));
     }
   });
 });

@@ -6,9 +6,9 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { inTempDir, seeded } from "../support/stores.ts";
+import { createXorshift, inTempDir } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { Run, type RunParts } from "./random-run.ts";
+import { RandomRun, type RandomRunOptions } from "./random-run.ts";
 import type { RunTally } from "./run-tally.ts";
 import type { Settings } from "./tiny-levels.ts";
 
@@ -17,18 +17,18 @@ const SEEDS = NIGHTLY ? 12 : 1;
 const STEPS = NIGHTLY ? 6000 : 2000;
 
 async function runSeed(
-  parts: Omit<RunParts, "random" | "label">,
+  parts: Omit<RandomRunOptions, "random" | "label">,
   seed: number,
   steps: number,
 ): Promise<RunTally> {
   const label = `seed ${seed}, ${JSON.stringify(parts.settings)}, ${parts.background}`;
-  const run = await Run.start({ ...parts, random: seeded(seed), label });
-  await run.steps(steps);
+  const run = await RandomRun.start({ ...parts, random: createXorshift(seed), label });
+  await run.runSteps(steps);
   return run.tally;
 }
 
 /** The regular run uses only the last four settings; the nightly run uses all of them. */
-const INLINE: readonly Settings[] = [
+const INLINE_SETTINGS: readonly Settings[] = [
   { compress: false },
   { compress: false, blockBytes: 512, levelBaseBytes: 8192, level0Trigger: 3 },
   { tiered: true },
@@ -39,26 +39,29 @@ const INLINE: readonly Settings[] = [
 ];
 
 describe("lsm compared with a sorted map", () => {
-  it.each(INLINE.slice(NIGHTLY ? 0 : 3))("matches with inline work: %o", async (settings) => {
-    let deepest = 0;
-    let moves = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const fileSystem = new MemoryFileSystem();
-      const parts = { fileSystem, dir: STORE_DIR, settings, background: "inline" } as const;
-      const tally = await runSeed(parts, seed, STEPS);
-      const what = `seed ${seed}: ${JSON.stringify(tally)}`;
-      expect(tally.flushes, what).toBeGreaterThan(20);
-      expect(tally.merges, what).toBeGreaterThan(10);
-      expect(tally.reopenings, what).toBeGreaterThan(2);
-      expect(tally.stalls, what).toBeGreaterThan(0);
-      deepest = Math.max(deepest, tally.deepest);
-      moves += tally.moves;
-    }
-    const { tiered, largeValueBytes, compaction } = settings;
-    if (tiered === true || largeValueBytes !== undefined || compaction !== undefined) return;
-    expect(deepest, "the deepest level that had tables").toBeGreaterThanOrEqual(3);
-    expect(moves, "tables moved to a deeper level unchanged").toBeGreaterThan(0);
-  });
+  it.each(INLINE_SETTINGS.slice(NIGHTLY ? 0 : 3))(
+    "matches with inline work: %o",
+    async (settings) => {
+      let deepest = 0;
+      let moves = 0;
+      for (let seed = 1; seed <= SEEDS; seed++) {
+        const fileSystem = new MemoryFileSystem();
+        const parts = { fileSystem, dir: STORE_DIR, settings, background: "inline" } as const;
+        const tally = await runSeed(parts, seed, STEPS);
+        const label = `seed ${seed}: ${JSON.stringify(tally)}`;
+        expect(tally.flushes, label).toBeGreaterThan(20);
+        expect(tally.merges, label).toBeGreaterThan(10);
+        expect(tally.reopenings, label).toBeGreaterThan(2);
+        expect(tally.stalls, label).toBeGreaterThan(0);
+        deepest = Math.max(deepest, tally.deepest);
+        moves += tally.moves;
+      }
+      const { tiered, largeValueBytes, compaction } = settings;
+      if (tiered === true || largeValueBytes !== undefined || compaction !== undefined) return;
+      expect(deepest, "the deepest level that had tables").toBeGreaterThanOrEqual(3);
+      expect(moves, "tables moved to a deeper level unchanged").toBeGreaterThan(0);
+    },
+  );
 
   it.each<Settings>(NIGHTLY ? [{}, { tiered: true }] : [{}])(
     "matches with a worker thread: %o",

@@ -16,7 +16,7 @@ const VALUE = new Uint8Array(1000);
  * Writes until the first flush starts, then calls `use`. The flush cannot finish before the next
  * event-loop tick.
  */
-async function duringFlush(
+async function runDuringFlush(
   spreadsWork: boolean,
   use: (engine: Engine, pace: () => Pace | undefined) => unknown,
 ): Promise<void> {
@@ -44,11 +44,11 @@ async function duringFlush(
 
 describe("the pace of lsm background work", () => {
   it("is full speed by default", async () => {
-    await duringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
+    await runDuringFlush(false, (_, pace) => expect(pace()).toBe(Pace.full));
   });
 
   it("is throttled until the next memtable is nearly full", async () => {
-    await duringFlush(true, (engine, pace) => {
+    await runDuringFlush(true, (engine, pace) => {
       for (let i = 0; i < 30; i++) engine.put(bytes(`more ${i}`), VALUE);
       expect(pace()).toBe(Pace.spread);
       for (let i = 0; i < 22; i++) expect(engine.put(bytes(`last ${i}`), VALUE)).toBeUndefined();
@@ -57,7 +57,7 @@ describe("the pace of lsm background work", () => {
   });
 
   it("returns to full speed when the flush has finished", async () => {
-    await duringFlush(true, async (engine, pace) => {
+    await runDuringFlush(true, async (engine, pace) => {
       while (engine.stats().levels![0]!.files === 0) await yieldToEventLoop();
       expect(pace()).toBe(Pace.full);
     });
@@ -68,7 +68,7 @@ describe("the pace of lsm background work", () => {
     ["compact", (engine) => engine.compact()],
     ["close", (engine) => engine.close()],
   ])("switches to full speed for %s", async (_name, call) => {
-    await duringFlush(true, async (engine, pace) => {
+    await runDuringFlush(true, async (engine, pace) => {
       expect(pace()).toBe(Pace.spread);
       const done = call(engine);
       expect(pace()).toBe(Pace.full);

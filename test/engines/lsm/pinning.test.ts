@@ -7,13 +7,13 @@ import type { Cursor } from "../../../engines/engine.ts";
 import type { EngineError } from "../../../engines/errors.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, text } from "../support/stores.ts";
-import { expectOnlyListed, openTiny, settle, tablesOf } from "./tiny-levels.ts";
+import { bytes, readContents, text } from "../support/stores.ts";
+import { expectOnlyListed, listTableFiles, openTiny, settle } from "./tiny-levels.ts";
 
 const KEYS = 700;
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
 
-async function rest(cursor: Cursor): Promise<string[]> {
+async function readRemaining(cursor: Cursor): Promise<string[]> {
   const seen: string[] = [];
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
     for (let i = 0; i < chunk.count; i++) {
@@ -23,14 +23,14 @@ async function rest(cursor: Cursor): Promise<string[]> {
   return seen;
 }
 
-function all(word: string): string[] {
-  return Array.from({ length: KEYS }, (_, i) => `${text(key(i))}=${word}`);
+function listExpectedRecords(prefix: string): string[] {
+  return Array.from({ length: KEYS }, (_, i) => `${text(key(i))}=${prefix}`);
 }
 
 async function open(fileSystem: FaultyFileSystem) {
   const engine = await openTiny(fileSystem);
-  const fill = async (word: string) => {
-    for (let i = 0; i < KEYS; i++) await engine.put(key(i), bytes(word + "v".repeat(300)));
+  const fill = async (prefix: string) => {
+    for (let i = 0; i < KEYS; i++) await engine.put(key(i), bytes(prefix + "v".repeat(300)));
   };
   return { engine, fill };
 }
@@ -46,19 +46,19 @@ describe("lsm cursors and snapshots", () => {
     const first = await forward.next();
     expect(first!.count).toBeLessThan(KEYS);
     const started = first!.count;
-    const pinned = tablesOf(fileSystem);
+    const pinned = listTableFiles(fileSystem);
     await fill("two");
     await engine.compact();
     await settle();
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(true);
-    expect(await rest(forward)).toEqual(all("one").slice(started));
+    expect(await readRemaining(forward)).toEqual(listExpectedRecords("one").slice(started));
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(true);
-    expect(await rest(backward)).toEqual(all("one").reverse());
+    expect(await readRemaining(backward)).toEqual(listExpectedRecords("one").reverse());
     await forward.close();
     await backward.close();
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(false);
     expectOnlyListed(fileSystem, "after closing both cursors");
-    expect(await rest(engine.scan())).toEqual(all("two"));
+    expect(await readRemaining(engine.scan())).toEqual(listExpectedRecords("two"));
     await engine.close();
     expect(fileSystem.openFiles).toBe(0);
   });
@@ -73,7 +73,7 @@ describe("lsm cursors and snapshots", () => {
     await engine.compact();
     await settle();
     expectOnlyListed(fileSystem, "while a memtable is pinned");
-    expect(await rest(cursor)).toEqual(all("one").slice(0, 100));
+    expect(await readRemaining(cursor)).toEqual(listExpectedRecords("one").slice(0, 100));
     expect(text(await engine.get(key(7), snapshot))).toBe("one7");
     expect(await engine.get(key(100), snapshot)).toBeUndefined();
     snapshot.close();
@@ -84,28 +84,34 @@ describe("lsm cursors and snapshots", () => {
     const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
     const { engine, fill } = await open(fileSystem);
     const snapshots = [];
-    for (const word of ["one", "two", "red"]) {
-      await fill(word);
+    for (const prefix of ["one", "two", "red"]) {
+      await fill(prefix);
       snapshots.push(engine.snapshot());
       await engine.compact();
     }
     for (let i = 0; i < KEYS; i++) await engine.delete(key(i));
     await engine.compact();
     const size = () => engine.stats().diskBytes!;
-    const whole = size();
-    for (const [at, word] of ["one", "two", "red"].entries()) {
-      expect(await rest(engine.scan({ snapshot: snapshots[at]! })), word).toEqual(all(word));
+    const initialBytes = size();
+    for (const [at, prefix] of ["one", "two", "red"].entries()) {
+      expect(await readRemaining(engine.scan({ snapshot: snapshots[at]! })), prefix).toEqual(
+        listExpectedRecords(prefix),
+      );
     }
-    expect((await contents(engine)).size).toBe(0);
+    expect((await readContents(engine)).size).toBe(0);
     snapshots[1]!.close();
     await engine.compact();
-    expect(size(), "one of the three versions was dropped").toBeLessThan(whole * 0.8);
-    expect(await rest(engine.scan({ snapshot: snapshots[0]! }))).toEqual(all("one"));
-    expect(await rest(engine.scan({ snapshot: snapshots[2]! }))).toEqual(all("red"));
+    expect(size(), "one of the three versions was dropped").toBeLessThan(initialBytes * 0.8);
+    expect(await readRemaining(engine.scan({ snapshot: snapshots[0]! }))).toEqual(
+      listExpectedRecords("one"),
+    );
+    expect(await readRemaining(engine.scan({ snapshot: snapshots[2]! }))).toEqual(
+      listExpectedRecords("red"),
+    );
     snapshots[0]!.close();
     snapshots[2]!.close();
     await engine.compact();
-    expect(tablesOf(fileSystem), "after closing all snapshots").toEqual([]);
+    expect(listTableFiles(fileSystem), "after closing all snapshots").toEqual([]);
     expectOnlyListed(fileSystem, "after closing all snapshots");
     await engine.close();
   });
@@ -121,7 +127,7 @@ describe("lsm cursors and snapshots", () => {
     snapshot.close();
     await engine.compact();
     expect(engine.stats().diskBytes).toBeLessThan(both * 0.6);
-    expect(await rest(engine.scan())).toEqual(all("two"));
+    expect(await readRemaining(engine.scan())).toEqual(listExpectedRecords("two"));
     await engine.close();
   });
 
@@ -142,7 +148,7 @@ describe("lsm cursors and snapshots", () => {
     await expect(async () => cursor.next()).rejects.toMatchObject({ code: "ENGINE_CLOSED" });
     await cursor.close();
     expect(fileSystem.operations, "file operations after the engine closed").toBe(before);
-    expect(await rest(next.scan())).toEqual(all("two"));
+    expect(await readRemaining(next.scan())).toEqual(listExpectedRecords("two"));
     expectOnlyListed(memory, "after reopening");
     await next.close();
   });
@@ -166,7 +172,7 @@ describe("lsm cursors and snapshots", () => {
       );
       expect(error.code).toBe("ENGINE_NO_SPACE");
       await engine.put(bytes(`${edge}${edge}`), bytes("OTHER".repeat(160)));
-      for (const record of await rest(cursor)) {
+      for (const record of await readRemaining(cursor)) {
         expect(record, "record returned by the cursor").toMatch(
           reverse ? /^(m\d+=vvv|a=ref)$/ : /^(m\d+=vvv|z=ref)$/,
         );

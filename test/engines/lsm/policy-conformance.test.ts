@@ -23,7 +23,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true }));
 const ids = (tables: readonly { readonly id: number }[]) => tables.map(({ id }) => id);
 
 /** A correct plan function that violates no rule: it merges all of level 0 into level 1. */
-function sound({ levels }: PolicyTree) {
+function planCorrectly({ levels }: PolicyTree) {
   return levels[0]!.length > 4 ? { tables: ids(levels[0]!), toLevel: 1 } : undefined;
 }
 
@@ -31,12 +31,12 @@ const hasLongKey = ({ levels }: PolicyTree): boolean => {
   return levels[0]!.some(({ smallest }) => smallest.length > 4);
 };
 
-const fault = (change: Partial<CompactionPolicy>): CompactionPolicy => {
-  return { name: "faulty", runs: 4, plan: sound, ...change };
+const createFaultyPolicy = (change: Partial<CompactionPolicy>): CompactionPolicy => {
+  return { name: "faulty", runs: 4, plan: planCorrectly, ...change };
 };
 
 /** Returns the failure message of each violated rule. */
-function broken(findings: Findings): Record<string, string> {
+function getViolations(findings: Findings): Record<string, string> {
   const failures = [...findings].flatMap(([rule, found]) => {
     return found.outcome === "failed" ? [[rule, found.message]] : [];
   });
@@ -46,14 +46,18 @@ function broken(findings: Findings): Record<string, string> {
 describe("a planted bug is reported under the rule that it violates", () => {
   it.each<[PolicyRule, string, Partial<CompactionPolicy>]>([
     ["plan", "no idea", { plan: () => JSON.parse("no idea") }],
-    ["plan", "long", { plan: (tree) => (hasLongKey(tree) ? JSON.parse("long") : sound(tree)) }],
+    [
+      "plan",
+      "long",
+      { plan: (tree) => (hasLongKey(tree) ? JSON.parse("long") : planCorrectly(tree)) },
+    ],
     ["P1", "the plan is a promise", { plan: (async () => undefined) as never }],
     [
       "P1",
       "twice",
       {
         plan: (tree) => {
-          const choice = sound(tree);
+          const choice = planCorrectly(tree);
           return choice && { ...choice, tables: [...choice.tables, choice.tables[0]!] };
         },
       },
@@ -63,7 +67,7 @@ describe("a planted bug is reported under the rule that it violates", () => {
       "the plan skips table",
       {
         plan: (tree) => {
-          const choice = sound(tree);
+          const choice = planCorrectly(tree);
           return choice && { tables: choice.tables.filter((_, i) => i !== 2), toLevel: 0 };
         },
       },
@@ -73,7 +77,7 @@ describe("a planted bug is reported under the rule that it violates", () => {
       "the plan skips table",
       {
         plan: (tree) => {
-          const choice = sound(tree);
+          const choice = planCorrectly(tree);
           const isLarge = tree.levels[0]!.some(({ bytes }) => bytes > 1_000_000);
           return (
             choice && { ...choice, tables: choice.tables.filter((_, i) => !isLarge || i !== 2) }
@@ -86,7 +90,7 @@ describe("a planted bug is reported under the rule that it violates", () => {
       "older and overlaps",
       {
         plan: (tree) => {
-          const choice = sound(tree);
+          const choice = planCorrectly(tree);
           return choice && { ...choice, tables: choice.tables.slice(0, -1) };
         },
       },
@@ -110,25 +114,35 @@ describe("a planted bug is reported under the rule that it violates", () => {
       { ...findLoadedPolicy("tiered")!, onlyRuns: false },
     ],
   ])("%s: %s", (rule, message, change) => {
-    expect(broken(growTrees(fault(change), SEED))).toEqual({
+    expect(getViolations(growTrees(createFaultyPolicy(change), SEED))).toEqual({
       [rule]: expect.stringMatching(`^seed 1, tree \\d+ of .*${message}`),
     });
   });
 });
 
-const moduleWith = (name: string, plan: string): string => {
+const writePolicyModule = (name: string, plan: string): string => {
   const file = path.join(dir, `${name}.mjs`);
   const code = `export const policy = { name: "${name}", runs: 4, plan: ${plan} };`;
   fs.writeFileSync(file, `const ids = ${ids}; ${code}`);
   return file;
 };
-const SOUND = moduleWith("sound", String(sound).replace(/^function \w+/, "function"));
+const CORRECT_POLICY_FILE = writePolicyModule(
+  "sound",
+  String(planCorrectly).replace(/^function \w+/, "function"),
+);
 
 describe("a correct policy", () => {
   it("passes every case", async () => {
-    const trial = new PolicyCaseRunner((await loadPolicy(SOUND))!, SOUND, SEED);
-    for (const one of POLICY_CASES) {
-      expect({ ...one, ...(await trial.run(one)) }).toEqual({ ...one, outcome: "passed" });
+    const runner = new PolicyCaseRunner(
+      (await loadPolicy(CORRECT_POLICY_FILE))!,
+      CORRECT_POLICY_FILE,
+      SEED,
+    );
+    for (const policyCase of POLICY_CASES) {
+      expect({ ...policyCase, ...(await runner.run(policyCase)) }).toEqual({
+        ...policyCase,
+        outcome: "passed",
+      });
     }
   });
 
@@ -142,12 +156,14 @@ describe("a correct policy", () => {
 
 describe("the crash cycles on a real store", () => {
   it("detect a key that is lost in a power loss", async () => {
-    const policy = (await loadPolicy(SOUND))!;
+    const policy = (await loadPolicy(CORRECT_POLICY_FILE))!;
     const seen: string[] = [];
     for (let seed = 1; seed <= 8; seed++) {
       const disk = new MemoryDisk();
       disk.syncMode = "lying";
-      const found = broken(await runPolicyCrashCycles(policy, SOUND, seed, disk));
+      const found = getViolations(
+        await runPolicyCrashCycles(policy, CORRECT_POLICY_FILE, seed, disk),
+      );
       expect(Object.keys(found), `seed ${seed}`).toEqual(["keys"]);
       seen.push(found.keys!);
     }
@@ -156,15 +172,15 @@ describe("the crash cycles on a real store", () => {
   });
 
   it("detect a level 0 with too many tables", async () => {
-    const longer = { ...(await loadPolicy(SOUND))!, runs: 0 };
-    const found = await runPolicyCrashCycles(longer, SOUND, SEED);
-    expect(Object.keys(broken(found))).toEqual(["P4"]);
+    const longer = { ...(await loadPolicy(CORRECT_POLICY_FILE))!, runs: 0 };
+    const found = await runPolicyCrashCycles(longer, CORRECT_POLICY_FILE, SEED);
+    expect(Object.keys(getViolations(found))).toEqual(["P4"]);
   });
 
   it("detect too much unmerged data", async () => {
     const loose = { ...findLoadedPolicy("tiered")!, onlyRuns: false };
     const found = await runPolicyCrashCycles(loose, "tiered", SEED);
-    expect(Object.keys(broken(found))).toEqual(["spacePercentMax"]);
+    expect(Object.keys(getViolations(found))).toEqual(["spacePercentMax"]);
   });
 
   it.each([
@@ -183,10 +199,10 @@ describe("the crash cycles on a real store", () => {
   ])(
     "report a policy that violates %s under that rule, and lose no key",
     async (rule, name, plan) => {
-      const file = moduleWith(name, plan);
+      const file = writePolicyModule(name, plan);
       const found = await runPolicyCrashCycles((await loadPolicy(file))!, file, SEED);
       const message = rule === "plan" ? "failed: long" : `violates rule ${rule}`;
-      expect(broken(found)).toEqual({ [rule]: expect.stringContaining(message) });
+      expect(getViolations(found)).toEqual({ [rule]: expect.stringContaining(message) });
     },
   );
 });
@@ -195,7 +211,7 @@ describe("KeyTree detects the effect of an incorrect merge", () => {
   const put = (key: number) => ({ key, isDelete: false });
   const remove = (key: number) => ({ key, isDelete: true });
   /** Flushes three tables, and merges those from `first` to `end` while ignoring the rest. */
-  function merged(first: number, end: number, toLevel: number): string | undefined {
+  function mergeTables(first: number, end: number, toLevel: number): string | undefined {
     const tree = new KeyTree({ keyBytes: 2, putBytes: 100 });
     tree.flush([put(1), put(2)]);
     tree.flush([put(1), remove(2)]);
@@ -217,6 +233,6 @@ describe("KeyTree detects the effect of an incorrect merge", () => {
     [0, 2, 0, "key 2 reappeared after it was deleted"],
     [1, 2, 1, "key 1 has a stale value"],
   ] as const)("when merging tables %i to %i into level %i", (first, end, toLevel, problem) => {
-    expect(merged(first, end, toLevel)).toBe(problem);
+    expect(mergeTables(first, end, toLevel)).toBe(problem);
   });
 });

@@ -15,14 +15,21 @@ import type {
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { bytes } from "../support/stores.ts";
 import { RunTally } from "./run-tally.ts";
-import { decoded, drain, encoded, expected, expectSame, type State } from "./run-values.ts";
+import {
+  computeExpectedScan,
+  decodeRunValue,
+  drain,
+  encodeRunValue,
+  expectSame,
+  type ModelState,
+} from "./run-values.ts";
 import {
   expectOnlyListed,
-  levelsByName,
+  expectSettled,
   openTiny,
+  readTableLevels,
   type Settings,
   settle,
-  settled,
 } from "./tiny-levels.ts";
 
 const KEYS = 900;
@@ -30,15 +37,15 @@ const KEYS = 900;
 type Random = (below: number) => number;
 
 /** An open cursor or snapshot, with the state of the model at the time it was opened. */
-interface Held<T> {
+interface OpenView<T> {
   readonly handle: T;
-  readonly state: State;
+  readonly state: ModelState;
   readonly options: ScanOptions;
   /** The records that the cursor has returned so far. */
   readonly seen: string[];
 }
 
-export interface RunParts {
+export interface RandomRunOptions {
   readonly fileSystem: FileSystem;
   readonly dir: string;
   readonly random: Random;
@@ -48,57 +55,57 @@ export interface RunParts {
 }
 
 function openRun(
-  { fileSystem, dir, settings, background }: RunParts,
+  { fileSystem, dir, settings, background }: RandomRunOptions,
   tally: RunTally,
 ): Promise<Engine> {
-  const onEvent = (event: EngineEvent) => tally.noteEvent(event);
+  const onEvent = (event: EngineEvent) => tally.recordEvent(event);
   return openTiny(fileSystem, { dir, settings, background, onEvent });
 }
 
-export class Run {
-  readonly #parts: RunParts;
+export class RandomRun {
+  readonly #options: RandomRunOptions;
   readonly #model = new Map<string, string>();
   #engine: Engine;
-  #snapshots: Held<Snapshot>[] = [];
-  #cursors: Held<Cursor>[] = [];
+  #snapshots: OpenView<Snapshot>[] = [];
+  #cursors: OpenView<Cursor>[] = [];
   #step = 0;
   readonly tally: RunTally;
 
-  private constructor(parts: RunParts, engine: Engine, tally: RunTally) {
-    this.#parts = parts;
+  private constructor(parts: RandomRunOptions, engine: Engine, tally: RunTally) {
+    this.#options = parts;
     this.#engine = engine;
     this.tally = tally;
   }
 
   /** Starts a run on a new store. */
-  static async start(parts: RunParts): Promise<Run> {
+  static async start(parts: RandomRunOptions): Promise<RandomRun> {
     const tally = new RunTally();
-    return new Run(parts, await openRun(parts, tally), tally);
+    return new RandomRun(parts, await openRun(parts, tally), tally);
   }
 
   /**
    * Runs `count` random steps. Then reads all keys, compacts, reads them again and verifies the
    * store.
    */
-  async steps(count: number): Promise<void> {
-    for (this.#step = 0; this.#step < count; this.#step++) await this.#one();
+  async runSteps(count: number): Promise<void> {
+    for (this.#step = 0; this.#step < count; this.#step++) await this.#runStep();
     await this.#readAll();
-    for (const held of this.#cursors) await this.#endCursor(held);
+    for (const view of this.#cursors) await this.#endCursor(view);
     this.#cursors = [];
-    for (const held of this.#snapshots) held.handle.close();
+    for (const view of this.#snapshots) view.handle.close();
     this.#snapshots = [];
-    await this.#done(this.#engine.compact(), "compact");
+    await this.#waitFor(this.#engine.compact(), "compact");
     await settle();
     await this.#readAll();
-    expectOnlyListed(this.#parts.fileSystem, this.#what("compacted"), this.#parts.dir);
-    expect((await this.#engine.verify()).problems, this.#what("verify")).toEqual([]);
+    expectOnlyListed(this.#options.fileSystem, this.#formatLabel("compacted"), this.#options.dir);
+    expect((await this.#engine.verify()).problems, this.#formatLabel("verify")).toEqual([]);
     await this.#engine.close();
   }
 
-  async #one(): Promise<void> {
-    const random = this.#parts.random;
+  async #runStep(): Promise<void> {
+    const random = this.#options.random;
     const action = random(1000);
-    this.tally.noteLevels(levelsByName(this.#parts.fileSystem, this.#parts.dir));
+    this.tally.recordLevels(readTableLevels(this.#options.fileSystem, this.#options.dir));
     if (action < 560) await this.#put();
     else if (action < 740) await this.#delete();
     else if (action < 790) await this.#batch();
@@ -108,128 +115,130 @@ export class Run {
     else if (action < 965) await this.#stepCursor();
     else if (action < 975) this.#takeSnapshot();
     else if (action < 985) await this.#readSnapshot();
-    else if (action < 987) void this.#engine.compact().catch(this.#mayBeClosed);
-    else if (action < 990) await this.#done(this.#engine.compact(), "compact");
+    else if (action < 987) void this.#engine.compact().catch(this.#expectClosedError);
+    else if (action < 990) await this.#waitFor(this.#engine.compact(), "compact");
     else if (action < 994) await this.#reopen();
     else if (action < 996) await this.#checkpoint();
     else if (action < 998) await this.#engine.flush();
-    else expect((await this.#engine.verify()).problems, this.#what("verify")).toEqual([]);
+    else expect((await this.#engine.verify()).problems, this.#formatLabel("verify")).toEqual([]);
   }
 
-  readonly #mayBeClosed = (error: Error & { code?: string }) => {
-    expect(error.code, this.#what(String(error))).toBe("ENGINE_CLOSED");
+  readonly #expectClosedError = (error: Error & { code?: string }) => {
+    expect(error.code, this.#formatLabel(String(error))).toBe("ENGINE_CLOSED");
   };
 
-  #what(which: string): string {
-    return `${this.#parts.label}, step ${this.#step}: ${which}`;
+  #formatLabel(operation: string): string {
+    return `${this.#options.label}, step ${this.#step}: ${operation}`;
   }
 
-  #key(): string {
-    const i = this.#parts.random(KEYS);
+  #randomKey(): string {
+    const i = this.#options.random(KEYS);
     // Most keys are short and adjacent; a few are long, and one is empty.
     if (i === 0) return "";
     return `${"p".repeat(i % 50 === 1 ? 300 : 0)}key${String(i).padStart(4, "0")}`;
   }
 
-  #value(): string {
-    return `${this.#step}+${[0, 20, 300, 900, 2500][this.#parts.random(5)]}`;
+  #randomValue(): string {
+    return `${this.#step}+${[0, 20, 300, 900, 2500][this.#options.random(5)]}`;
   }
 
   /** Puts one key, or occasionally a burst of keys so that some writes stall. */
   async #put(): Promise<void> {
     const writes: (void | Promise<void>)[] = [];
-    for (let i = this.#parts.random(60) === 0 ? 120 : 1; i > 0; i--) {
-      const key = this.#key();
-      const value = this.#value();
+    for (let i = this.#options.random(60) === 0 ? 120 : 1; i > 0; i--) {
+      const key = this.#randomKey();
+      const value = this.#randomValue();
       this.#model.set(key, value);
-      writes.push(this.#engine.put(bytes(key), encoded(value)));
+      writes.push(this.#engine.put(bytes(key), encodeRunValue(value)));
     }
-    for (const write of writes) await this.#done(write, "put");
+    for (const write of writes) await this.#waitFor(write, "put");
   }
 
   /**
    * Waits for an operation. With inline background work, fails if the operation is still pending
    * when nothing is left to run. With a worker thread, a hang cannot be detected this way.
    */
-  #done<T>(promise: T | Promise<T>, what: string): T | Promise<T> {
-    return this.#parts.background === "worker" ? promise : settled(promise, this.#what(what));
+  #waitFor<T>(promise: T | Promise<T>, what: string): T | Promise<T> {
+    return this.#options.background === "worker"
+      ? promise
+      : expectSettled(promise, this.#formatLabel(what));
   }
 
   /** Deletes one key, or occasionally a range of adjacent keys. */
   async #delete(): Promise<void> {
-    const first = this.#parts.random(KEYS);
-    const count = this.#parts.random(20) === 0 ? 60 : 1;
+    const first = this.#options.random(KEYS);
+    const count = this.#options.random(20) === 0 ? 60 : 1;
     for (let i = first; i < first + count; i++) {
       const key = `key${String(i).padStart(4, "0")}`;
       this.#model.delete(key);
-      await this.#done(this.#engine.delete(bytes(key)), "delete");
+      await this.#waitFor(this.#engine.delete(bytes(key)), "delete");
     }
   }
 
   async #batch(): Promise<void> {
     const batch = new WriteBatch();
-    for (let i = this.#parts.random(12); i >= 0; i--) {
-      const key = this.#key();
-      if (this.#parts.random(3) === 0) {
+    for (let i = this.#options.random(12); i >= 0; i--) {
+      const key = this.#randomKey();
+      if (this.#options.random(3) === 0) {
         this.#model.delete(key);
         batch.delete(bytes(key));
       } else {
-        const value = this.#value();
+        const value = this.#randomValue();
         this.#model.set(key, value);
-        batch.put(bytes(key), encoded(value));
+        batch.put(bytes(key), encodeRunValue(value));
       }
     }
-    await this.#done(this.#engine.batch(batch), "batch");
+    await this.#waitFor(this.#engine.batch(batch), "batch");
   }
 
   async #get(): Promise<void> {
-    const key = this.#key();
-    const found = decoded(await this.#engine.get(bytes(key)));
-    expect(found, this.#what(`get ${key}`)).toBe(this.#model.get(key));
+    const key = this.#randomKey();
+    const found = decodeRunValue(await this.#engine.get(bytes(key)));
+    expect(found, this.#formatLabel(`get ${key}`)).toBe(this.#model.get(key));
   }
 
-  #range(): ScanOptions {
-    const ends = [this.#key(), this.#key()].sort();
+  #randomScanOptions(): ScanOptions {
+    const ends = [this.#randomKey(), this.#randomKey()].sort();
     const [low, high] = [bytes(ends[0]!), bytes(ends[1]!)];
     return {
-      ...[{}, { gt: low }, { gte: low }][this.#parts.random(3)],
-      ...[{}, { lt: high }, { lte: high }][this.#parts.random(3)],
-      reverse: this.#parts.random(2) === 0,
-      limit: this.#parts.random(3) === 0 ? this.#parts.random(40) : -1,
+      ...[{}, { gt: low }, { gte: low }][this.#options.random(3)],
+      ...[{}, { lt: high }, { lte: high }][this.#options.random(3)],
+      reverse: this.#options.random(2) === 0,
+      limit: this.#options.random(3) === 0 ? this.#options.random(40) : -1,
     };
   }
 
   async #scan(): Promise<void> {
-    const options = this.#range();
+    const options = this.#randomScanOptions();
     const cursor = this.#engine.scan(options);
     const seen: string[] = [];
     await drain(cursor, seen);
     await cursor.close();
-    expectSame(seen, expected(this.#model, options), this.#what("scan"));
+    expectSame(seen, computeExpectedScan(this.#model, options), this.#formatLabel("scan"));
   }
 
   #openCursor(): void {
     if (this.#cursors.length >= 4) return;
-    const options = this.#range();
+    const options = this.#randomScanOptions();
     const state = new Map(this.#model);
     this.#cursors.push({ handle: this.#engine.scan(options), state, options, seen: [] });
   }
 
   async #stepCursor(): Promise<void> {
-    const at = this.#parts.random(4);
-    const held = this.#cursors[at];
-    if (held === undefined) return;
-    if (this.#parts.random(2) === 0) await drain(held.handle, held.seen, 1);
+    const at = this.#options.random(4);
+    const view = this.#cursors[at];
+    if (view === undefined) return;
+    if (this.#options.random(2) === 0) await drain(view.handle, view.seen, 1);
     else {
       this.#cursors.splice(at, 1);
-      await this.#endCursor(held);
+      await this.#endCursor(view);
     }
   }
 
-  async #endCursor({ handle: cursor, state, options, seen }: Held<Cursor>): Promise<void> {
+  async #endCursor({ handle: cursor, state, options, seen }: OpenView<Cursor>): Promise<void> {
     await drain(cursor, seen);
     await cursor.close();
-    expectSame(seen, expected(state, options), this.#what("long-lived cursor"));
+    expectSame(seen, computeExpectedScan(state, options), this.#formatLabel("long-lived cursor"));
   }
 
   #takeSnapshot(): void {
@@ -239,18 +248,18 @@ export class Run {
   }
 
   async #readSnapshot(): Promise<void> {
-    const held = this.#snapshots[this.#parts.random(3)];
-    if (held === undefined) return;
-    const { handle: snapshot, state } = held;
+    const view = this.#snapshots[this.#options.random(3)];
+    if (view === undefined) return;
+    const { handle: snapshot, state } = view;
     for (let i = 0; i < 30; i++) {
-      const key = this.#key();
-      const found = decoded(await this.#engine.get(bytes(key), snapshot));
-      expect(found, this.#what(`get ${key} from a snapshot`)).toBe(state.get(key));
+      const key = this.#randomKey();
+      const found = decodeRunValue(await this.#engine.get(bytes(key), snapshot));
+      expect(found, this.#formatLabel(`get ${key} from a snapshot`)).toBe(state.get(key));
     }
-    const options = { ...this.#range(), snapshot };
+    const options = { ...this.#randomScanOptions(), snapshot };
     const seen: string[] = [];
     await drain(this.#engine.scan(options), seen);
-    expectSame(seen, expected(state, options), this.#what("scan of a snapshot"));
+    expectSame(seen, computeExpectedScan(state, options), this.#formatLabel("scan of a snapshot"));
   }
 
   async #reopen(): Promise<void> {
@@ -259,18 +268,21 @@ export class Run {
     this.#snapshots = [];
     await this.#engine.close();
     this.tally.reopenings++;
-    expectOnlyListed(this.#parts.fileSystem, this.#what("closed"), this.#parts.dir);
-    this.#engine = await openRun(this.#parts, this.tally);
+    expectOnlyListed(this.#options.fileSystem, this.#formatLabel("closed"), this.#options.dir);
+    this.#engine = await openRun(this.#options, this.tally);
   }
 
   async #checkpoint(): Promise<void> {
-    const dir = path.join(path.dirname(this.#parts.dir), `copy${this.#step}`);
+    const dir = path.join(path.dirname(this.#options.dir), `copy${this.#step}`);
     const state = new Map(this.#model);
     await this.#engine.checkpoint(dir);
-    const copy = await openTiny(this.#parts.fileSystem, { dir, settings: this.#parts.settings });
+    const copy = await openTiny(this.#options.fileSystem, {
+      dir,
+      settings: this.#options.settings,
+    });
     const seen: string[] = [];
     await drain(copy.scan(), seen);
-    expectSame(seen, expected(state, {}), this.#what("checkpoint"));
+    expectSame(seen, computeExpectedScan(state, {}), this.#formatLabel("checkpoint"));
     await copy.close();
   }
 
@@ -278,11 +290,11 @@ export class Run {
     for (const reverse of [false, true]) {
       const seen: string[] = [];
       await drain(this.#engine.scan({ reverse }), seen);
-      expectSame(seen, expected(this.#model, { reverse }), this.#what("all"));
+      expectSame(seen, computeExpectedScan(this.#model, { reverse }), this.#formatLabel("all"));
     }
     for (let i = 0; i < KEYS; i++) {
       const key = `key${String(i).padStart(4, "0")}`;
-      expect(decoded(await this.#engine.get(bytes(key))), key).toBe(this.#model.get(key));
+      expect(decodeRunValue(await this.#engine.get(bytes(key))), key).toBe(this.#model.get(key));
     }
   }
 }

@@ -5,13 +5,13 @@
 import { describe, expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, text } from "../support/stores.ts";
-import { levelsByName, openTiny, settle } from "./tiny-levels.ts";
+import { bytes, readContents, text } from "../support/stores.ts";
+import { openTiny, readTableLevels, settle } from "./tiny-levels.ts";
 
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
-const LONG = new Uint8Array(2000).fill(0x76);
+const LONG_VALUE = new Uint8Array(2000).fill(0x76);
 
-async function keysOf(engine: Engine, options: Parameters<Engine["scan"]>[0]): Promise<string[]> {
+async function scanKeys(engine: Engine, options: Parameters<Engine["scan"]>[0]): Promise<string[]> {
   const cursor = engine.scan(options);
   const seen: string[] = [];
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -24,15 +24,15 @@ async function keysOf(engine: Engine, options: Parameters<Engine["scan"]>[0]): P
 describe("lsm does not", () => {
   it("resurrect deleted keys in a manual compaction (LevelDB 178)", async () => {
     const engine = await openTiny(new MemoryFileSystem());
-    for (let i = 0; i < 300; i++) await engine.put(key(i), LONG);
+    for (let i = 0; i < 300; i++) await engine.put(key(i), LONG_VALUE);
     await engine.compact();
-    for (let i = 0; i < 300; i++) await engine.put(key(i), LONG);
+    for (let i = 0; i < 300; i++) await engine.put(key(i), LONG_VALUE);
     for (let i = 0; i < 200; i++) await engine.delete(key(i));
     for (let round = 0; round < 3; round++) {
       await engine.compact();
-      expect((await contents(engine)).size).toBe(100);
+      expect((await readContents(engine)).size).toBe(100);
       expect(await engine.get(key(0))).toBeUndefined();
-      await engine.put(bytes(`another${round}`), LONG);
+      await engine.put(bytes(`another${round}`), LONG_VALUE);
       await engine.delete(bytes(`another${round}`));
     }
     await engine.close();
@@ -42,21 +42,21 @@ describe("lsm does not", () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem);
     const snapshots = Array.from({ length: 40 }, () => {
-      engine.put(key(5), LONG);
+      engine.put(key(5), LONG_VALUE);
       return engine.snapshot();
     });
-    await engine.put(key(4), LONG);
-    await engine.put(key(6), LONG);
+    await engine.put(key(4), LONG_VALUE);
+    await engine.put(key(6), LONG_VALUE);
     await engine.compact();
     expect(
-      levelsByName(fileSystem).size,
+      readTableLevels(fileSystem).size,
       "tables are 4 KiB, except the one with that key",
     ).toBeLessThan(5);
     await engine.delete(key(5));
     await engine.compact();
     expect(await engine.get(key(5))).toBeUndefined();
-    expect(await engine.get(key(5), snapshots[0])).toEqual(LONG);
-    expect((await contents(engine)).size).toBe(2);
+    expect(await engine.get(key(5), snapshots[0])).toEqual(LONG_VALUE);
+    expect((await readContents(engine)).size).toBe(2);
     await engine.close();
   });
 
@@ -68,11 +68,11 @@ describe("lsm does not", () => {
     await engine.compact();
     await engine.put(bytes("2"), bytes("e"));
     await engine.delete(bytes("3"));
-    expect(await keysOf(engine, { gte: bytes("2") })).toEqual(["2"]);
-    expect(await keysOf(engine, { lte: bytes("2"), reverse: true })).toEqual(["2", "1"]);
-    expect(await keysOf(engine, { lt: bytes("2"), reverse: true })).toEqual(["1"]);
-    expect(await keysOf(engine, { gt: bytes("1") })).toEqual(["2"]);
-    expect(await keysOf(engine, { reverse: true })).toEqual(["2", "1"]);
+    expect(await scanKeys(engine, { gte: bytes("2") })).toEqual(["2"]);
+    expect(await scanKeys(engine, { lte: bytes("2"), reverse: true })).toEqual(["2", "1"]);
+    expect(await scanKeys(engine, { lt: bytes("2"), reverse: true })).toEqual(["1"]);
+    expect(await scanKeys(engine, { gt: bytes("1") })).toEqual(["2"]);
+    expect(await scanKeys(engine, { reverse: true })).toEqual(["2", "1"]);
     await engine.close();
   });
 
@@ -92,31 +92,31 @@ describe("lsm does not", () => {
       if (round % 97 === 0) engine.snapshot().close();
       if (round % 500 !== 0) continue;
       for (let i = 0; i < 300; i++) {
-        const each = text(key(i))!;
-        expect(text(await engine.get(bytes(each))), `round ${round}`).toBe(model.get(each));
+        const keyText = text(key(i))!;
+        expect(text(await engine.get(bytes(keyText))), `round ${round}`).toBe(model.get(keyText));
       }
     }
-    expect(await contents(engine)).toEqual(new Map([...model].sort()));
+    expect(await readContents(engine)).toEqual(new Map([...model].sort()));
     await engine.close();
   });
 
   it("drop a tombstone that hides a deeper value outside the key range of level 0", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem);
-    for (let i = 0; i < 60; i++) await engine.put(key(i), LONG);
+    for (let i = 0; i < 60; i++) await engine.put(key(i), LONG_VALUE);
     await engine.compact();
-    expect(Math.min(...levelsByName(fileSystem).values())).toBeGreaterThan(1);
+    expect(Math.min(...readTableLevels(fileSystem).values())).toBeGreaterThan(1);
     // Push a tombstone down to level 1, then flush many tables whose keys are far from it.
     await engine.delete(key(1));
     for (let round = 0; round < 40; round++) {
       for (let i = 50; i < 60; i++) {
-        await engine.put(key(i), LONG);
-        await engine.put(key(i - round), LONG.subarray(0, 10));
+        await engine.put(key(i), LONG_VALUE);
+        await engine.put(key(i - round), LONG_VALUE.subarray(0, 10));
         await engine.delete(key(1));
       }
       await settle();
       expect(await engine.get(key(1)), `round ${round}`).toBeUndefined();
-      expect((await keysOf(engine, { lt: key(3) })).includes("key0001")).toBe(false);
+      expect((await scanKeys(engine, { lt: key(3) })).includes("key0001")).toBe(false);
     }
     await engine.close();
   });
@@ -124,16 +124,16 @@ describe("lsm does not", () => {
   it("resurrect deleted keys after switching from leveled to tiered", async () => {
     const fileSystem = new MemoryFileSystem();
     const leveled = await openTiny(fileSystem);
-    for (let i = 0; i < 60; i++) await leveled.put(key(i), LONG);
+    for (let i = 0; i < 60; i++) await leveled.put(key(i), LONG_VALUE);
     await leveled.compact();
     await leveled.close();
     const engine = await openTiny(fileSystem, { settings: { tiered: true } });
     for (let i = 0; i < 30; i++) await engine.delete(key(i));
-    for (let round = 0; round < 300; round++) await engine.put(key(50 + (round % 10)), LONG);
+    for (let round = 0; round < 300; round++) await engine.put(key(50 + (round % 10)), LONG_VALUE);
     await settle();
-    expect((await contents(engine)).size).toBe(30);
+    expect((await readContents(engine)).size).toBe(30);
     await engine.compact();
-    expect((await contents(engine)).size).toBe(30);
+    expect((await readContents(engine)).size).toBe(30);
     await engine.close();
   });
 
@@ -149,7 +149,7 @@ describe("lsm does not", () => {
     const snapshot = engine.snapshot();
     for (let i = 0; i < 5; i++) await engine.put(key(i), bytes("new"));
     await engine.compact();
-    expect([...(await contents(engine)).values()]).toEqual(["new", "new", "new", "new", "new"]);
+    expect([...(await readContents(engine)).values()]).toEqual(["new", "new", "new", "new", "new"]);
     expect(text(await engine.get(key(4), snapshot))).toBe("old49");
     await engine.close();
   });
@@ -162,6 +162,6 @@ describe("lsm does not", () => {
       await engine.compact();
       await engine.close();
     }
-    expect(levelsByName(fileSystem).size).toBe(0);
+    expect(readTableLevels(fileSystem).size).toBe(0);
   });
 });

@@ -11,7 +11,7 @@ import {
 import { findLoadedPolicy } from "../../../engines/lsm/policies/load.ts";
 import type { Table } from "../../../engines/lsm/table.ts";
 import { TreeVersion } from "../../../engines/lsm/version.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
 /** Memtables to flush. Excessive rewriting takes longer to show in a tiered store. */
 const MEMTABLES = { tiered: 4000, leveled: 2000 };
@@ -30,7 +30,7 @@ const LOADS = {
   overwrites: { keysMax: 5000, isEven: false },
 };
 
-class PlainStore {
+class ModelStore {
   version = TreeVersion.empty(() => {});
   readonly #keys = new Map<Table, Uint32Array>();
   readonly #settings: PlanSettings;
@@ -76,7 +76,7 @@ class PlainStore {
 
   #merge(inputs: readonly Table[], splits: boolean): Table[] {
     const parts = inputs.map((table) => this.#keys.get(table)!);
-    const keys = sorted(joined(parts));
+    const keys = sortUnique(concatKeys(parts));
     const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
     const size = splits ? TABLE_KEYS : keys.length;
     return Array.from({ length: Math.ceil(keys.length / size) }, (_, i) =>
@@ -91,8 +91,8 @@ class PlainStore {
       sizeBytes: keys.length,
       maxSequence,
       valueUses: [],
-      smallest: keyOf(keys[0]!),
-      largest: keyOf(keys.at(-1)!),
+      smallest: encodeKey(keys[0]!),
+      largest: encodeKey(keys.at(-1)!),
     };
     const table = {
       metadata,
@@ -105,7 +105,7 @@ class PlainStore {
   }
 }
 
-function joined(parts: readonly Uint32Array[]): Uint32Array {
+function concatKeys(parts: readonly Uint32Array[]): Uint32Array {
   const all = new Uint32Array(parts.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const part of parts) {
@@ -116,7 +116,7 @@ function joined(parts: readonly Uint32Array[]): Uint32Array {
 }
 
 /** Sorts the keys in place and removes duplicates. */
-function sorted(keys: Uint32Array): Uint32Array {
+function sortUnique(keys: Uint32Array): Uint32Array {
   keys.sort();
   let count = 0;
   for (const key of keys) {
@@ -125,7 +125,7 @@ function sorted(keys: Uint32Array): Uint32Array {
   return keys.subarray(0, count);
 }
 
-function keyOf(number: number): Uint8Array {
+function encodeKey(number: number): Uint8Array {
   const key = Buffer.alloc(4);
   key.writeUInt32BE(number);
   return key;
@@ -136,7 +136,7 @@ function keyOf(number: number): Uint8Array {
  * time it is merged. The exception is the oldest run, which grows by two thirds but accounts for
  * only a small part of all writes.
  */
-function tieredBound(): number {
+function computeTieredBound(): number {
   return 1 + Math.log2(MEMTABLES.tiered);
 }
 
@@ -145,7 +145,7 @@ function tieredBound(): number {
  * merge of level 0 with all of level 1, and for each deeper level: the table itself, ten times its
  * size in the level below, and one partly overlapping table at each end.
  */
-function leveledBound({ level0Trigger }: PlanSettings, version: TreeVersion): number {
+function computeLeveledBound({ level0Trigger }: PlanSettings, version: TreeVersion): number {
   const level0 = 1 + LEVEL_BASE_KEYS / (level0Trigger * MEMTABLE_KEYS);
   const deepest = version.levels.findLastIndex((tables) => tables.length > 0);
   return 1 + level0 + (1 + 10 + 2) * Math.max(0, deepest - 1);
@@ -166,14 +166,17 @@ describe("compactions", () => {
         memtableBytes: MEMTABLE_KEYS,
       };
       for (const [kind, { keysMax, isEven }] of Object.entries(LOADS)) {
-        const random = seeded(level0Trigger);
-        const store = new PlainStore(settings);
+        const random = createXorshift(level0Trigger);
+        const store = new ModelStore(settings);
         for (let flush = 1; flush <= MEMTABLES[policy]; flush++) {
           const what = `${kind}, seed ${level0Trigger}, memtable ${flush}`;
           const length = isEven ? MEMTABLE_KEYS : 2 + random(2 * MEMTABLE_KEYS - 3);
-          store.flush(sorted(Uint32Array.from({ length }, () => random(keysMax))));
+          store.flush(sortUnique(Uint32Array.from({ length }, () => random(keysMax))));
           store.settle(what);
-          const bound = policy === "tiered" ? tieredBound() : leveledBound(settings, store.version);
+          const bound =
+            policy === "tiered"
+              ? computeTieredBound()
+              : computeLeveledBound(settings, store.version);
           const amplification = store.bytesWritten / store.bytesPut;
           if (amplification > bound) {
             expect.fail(`${what}: ${amplification} bytes written per byte put, above ${bound}`);

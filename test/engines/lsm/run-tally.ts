@@ -12,7 +12,7 @@ export class RunTally {
   reopenings = 0;
   #levels: ReadonlyMap<string, number> = new Map();
 
-  noteEvent({ kind, phase }: EngineEvent): void {
+  recordEvent({ kind, phase }: EngineEvent): void {
     if (phase !== "end") return;
     if (kind === "compaction") this.merges++;
     if (kind === "flush") this.flushes++;
@@ -20,7 +20,7 @@ export class RunTally {
   }
 
   /** Records the level of each table, by file name. A table that is now deeper counts as a move. */
-  noteLevels(levels: ReadonlyMap<string, number>): void {
+  recordLevels(levels: ReadonlyMap<string, number>): void {
     for (const [name, level] of levels) {
       const before = this.#levels.get(name);
       if (before !== undefined && level > before) this.moves++;

@@ -6,19 +6,19 @@ import type { Cursor, ScanOptions } from "../../../engines/engine.ts";
 import { bytes, text } from "../support/stores.ts";
 
 /** Maps each key to a summary of its value: `STEP+LENGTH`, where STEP is the step that wrote it. */
-export type State = ReadonlyMap<string, string>;
+export type ModelState = ReadonlyMap<string, string>;
 
-export function encoded(value: string): Uint8Array {
+export function encodeRunValue(value: string): Uint8Array {
   const length = Number(value.split("+")[1]);
   return bytes(`${value}:${"v".repeat(length)}`);
 }
 
-export function decoded(value: Uint8Array | undefined): string | undefined {
+export function decodeRunValue(value: Uint8Array | undefined): string | undefined {
   if (value === undefined) return undefined;
   const written = text(value)!;
   const name = written.slice(0, written.indexOf(":"));
-  const isWhole = written === text(encoded(name));
-  return isWhole ? name : `damaged ${written.slice(0, 60)}`;
+  const isIntact = written === text(encodeRunValue(name));
+  return isIntact ? name : `damaged ${written.slice(0, 60)}`;
 }
 
 /** Fails at the first difference, because a complete diff would be pages long. */
@@ -33,13 +33,19 @@ export function expectSame(seen: readonly string[], wanted: readonly string[], w
 }
 
 /** Returns `key=value` for each record that the scan must return, in scan order. */
-export function expected(state: State, options: ScanOptions): string[] {
+export function computeExpectedScan(state: ModelState, options: ScanOptions): string[] {
   const { gt, gte, lt, lte, reverse, limit = -1 } = options;
   const keys = [...state.keys()].filter((key) => {
-    const at = Buffer.from(key);
-    if (gt !== undefined ? Buffer.compare(at, gt) <= 0 : gte && Buffer.compare(at, gte) < 0)
+    const position = Buffer.from(key);
+    if (
+      gt !== undefined
+        ? Buffer.compare(position, gt) <= 0
+        : gte && Buffer.compare(position, gte) < 0
+    )
       return false;
-    return !(lt !== undefined ? Buffer.compare(at, lt) >= 0 : lte && Buffer.compare(at, lte) > 0);
+    return !(lt !== undefined
+      ? Buffer.compare(position, lt) >= 0
+      : lte && Buffer.compare(position, lte) > 0);
   });
   // The keys are ASCII, so string order equals byte order.
   keys.sort();
@@ -52,8 +58,8 @@ export async function drain(cursor: Cursor, seen: string[], chunks = Number.POSI
   for (let i = 0; i < chunks; i++) {
     const chunk = await cursor.next();
     if (chunk === undefined) return;
-    for (let at = 0; at < chunk.count; at++) {
-      seen.push(`${text(chunk.key(at))}=${decoded(chunk.value(at))}`);
+    for (let position = 0; position < chunk.count; position++) {
+      seen.push(`${text(chunk.key(position))}=${decodeRunValue(chunk.value(position))}`);
     }
   }
 }

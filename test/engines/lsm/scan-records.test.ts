@@ -6,14 +6,14 @@
 import { expect, test } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded, text } from "../support/stores.ts";
+import { bytes, createXorshift, text } from "../support/stores.ts";
 import { openTiny, settle } from "./tiny-levels.ts";
 
 const KEYS = 3000;
 /** This many repetitions make a value too long for the byte-by-byte copy path. */
-const LONG = 300;
+const LONG_REPETITIONS = 300;
 
-async function scanAndSpoil(engine: Engine, options: ScanOptions): Promise<string[]> {
+async function scanAndOverwriteChunks(engine: Engine, options: ScanOptions): Promise<string[]> {
   const seen: string[] = [];
   const cursor = engine.scan(options);
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -35,7 +35,7 @@ test("scans return copies of the newest records, for any direction, range and li
     cacheBytes: 1024 * 1024,
     settings: { blockBytes: 4096, tableBytes: 32 * 1024, levelBaseBytes: 64 * 1024 },
   });
-  const below = seeded(7);
+  const below = createXorshift(7);
   const model = new Map<string, string>();
   for (let i = 0; i < 4 * KEYS; i++) {
     const key = `key${String(below(KEYS)).padStart(5, "0")}`;
@@ -44,7 +44,7 @@ test("scans return copies of the newest records, for any direction, range and li
       model.delete(key);
       continue;
     }
-    const value = `${i}`.repeat(below(50) === 0 ? LONG : 1 + below(20));
+    const value = `${i}`.repeat(below(50) === 0 ? LONG_REPETITIONS : 1 + below(20));
     await engine.put(bytes(key), bytes(value));
     model.set(key, value);
   }
@@ -64,12 +64,17 @@ test("scans return copies of the newest records, for any direction, range and li
     options.push({ gte: bytes(from.slice(0, 3 + below(6))), limit: 1 });
   }
   const expectAll = async (snapshot?: Snapshot): Promise<void> => {
-    for (const each of options) {
-      const wanted = sorted.filter((line) => isWithin(line.slice(0, line.indexOf("=")), each));
-      if (each.reverse) wanted.reverse();
-      const seen = await scanAndSpoil(engine, { ...each, ...(snapshot && { snapshot }) });
-      const lines = each.keysOnly ? wanted.map((line) => `${line.split("=")[0]}=0`) : wanted;
-      expect(seen).toEqual(lines.slice(0, each.limit));
+    for (const scanOptions of options) {
+      const wanted = sorted.filter((line) =>
+        isWithin(line.slice(0, line.indexOf("=")), scanOptions),
+      );
+      if (scanOptions.reverse) wanted.reverse();
+      const seen = await scanAndOverwriteChunks(engine, {
+        ...scanOptions,
+        ...(snapshot && { snapshot }),
+      });
+      const lines = scanOptions.keysOnly ? wanted.map((line) => `${line.split("=")[0]}=0`) : wanted;
+      expect(seen).toEqual(lines.slice(0, scanOptions.limit));
     }
   };
   options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });

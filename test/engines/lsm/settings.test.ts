@@ -9,22 +9,22 @@ import { openTiny } from "./tiny-levels.ts";
 const KIB = 1024;
 
 describe("the lsm setting memtableBytes", () => {
-  const opened = async (memtableBytes: number, cacheBytes: number) => {
+  const openAndClose = async (memtableBytes: number, cacheBytes: number) => {
     const settings = { memtableBytes };
     const engine = await openTiny(new MemoryFileSystem(), { cacheBytes, settings });
     await engine.close();
   };
 
   it("is rejected, with both values and advice, if two memtables exceed cacheBytes", async () => {
-    await expect(opened(256 * KIB, 512 * KIB - 1)).rejects.toMatchObject({
+    await expect(openAndClose(256 * KIB, 512 * KIB - 1)).rejects.toMatchObject({
       code: "ENGINE_OPTION",
       message: expect.stringMatching(/262144.*\(524287\); raise cacheBytes or lower/),
     });
   });
 
   it("is accepted up to half of cacheBytes, and at its minimum for any cacheBytes", async () => {
-    await opened(256 * KIB, 512 * KIB);
-    await opened(64 * KIB, 0);
+    await openAndClose(256 * KIB, 512 * KIB);
+    await openAndClose(64 * KIB, 0);
   });
 });
 

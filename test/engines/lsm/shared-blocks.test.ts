@@ -8,7 +8,7 @@ import { Random } from "../../../workloads/random.ts";
 const BLOCK_BYTES = 64;
 
 /** Creates block `number` of a table, filled with repetitions of its own identifier. */
-function blockOf(table: number, number: number): Uint8Array {
+function createBlock(table: number, number: number): Uint8Array {
   return Buffer.alloc(40 + (number % 30), `${table}/${number} `);
 }
 
@@ -22,9 +22,12 @@ test("two views of a cache find each other's blocks, and never a wrong block", (
     const number = random.nextBelow(400);
     const [writer, reader] = random.nextBelow(2) === 0 ? [one, other] : [other, one];
     const block = reader.find(table, number);
-    if (block === undefined) expect(writer.add(table, number, blockOf(table, number))).toBe(true);
+    if (block === undefined)
+      expect(writer.add(table, number, createBlock(table, number))).toBe(true);
     else {
-      expect(Buffer.from(block).toString()).toBe(Buffer.from(blockOf(table, number)).toString());
+      expect(Buffer.from(block).toString()).toBe(
+        Buffer.from(createBlock(table, number)).toString(),
+      );
       found++;
     }
   }
@@ -35,13 +38,13 @@ test("two views of a cache find each other's blocks, and never a wrong block", (
 
 test("a frame whose writer exited mid-write is skipped, and other frames stay readable", () => {
   const blocks = SharedBlocks.ofSize(8 * 200, BLOCK_BYTES)!;
-  blocks.add(1, 1, blockOf(1, 1));
-  blocks.add(1, 2, blockOf(1, 2));
+  blocks.add(1, 1, createBlock(1, 1));
+  blocks.add(1, 2, createBlock(1, 2));
   const { heads } = blocks.memory;
   const head = heads.findIndex((word, i) => i % 5 === 2 && word === 1) - 2;
   heads[head]!++;
   expect(blocks.find(1, 1)).toBeUndefined();
-  expect(blocks.find(1, 2)).toEqual(Buffer.from(blockOf(1, 2)));
+  expect(blocks.find(1, 2)).toEqual(Buffer.from(createBlock(1, 2)));
 });
 
 test("an oversized block is not shared, and a tiny budget gets no shared cache", () => {

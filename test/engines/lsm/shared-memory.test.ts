@@ -11,7 +11,7 @@ const MEBIBYTE = 2 ** 20;
  * Allocates shared memory that survives young-generation collections. `onFreed` is called when the
  * memory is collected.
  */
-function makeOld(sizeBytes: number, onFreed: () => void): FinalizationRegistry<void> {
+function allocateLongLived(sizeBytes: number, onFreed: () => void): FinalizationRegistry<void> {
   const memory = new SharedArrayBuffer(sizeBytes);
   const registry = new FinalizationRegistry<void>(onFreed);
   registry.register(memory);
@@ -23,7 +23,7 @@ test("shared memory is freed once 64 MiB have been released", async () => {
   // Repeat the test, because V8 may occasionally collect on its own, but not in every round.
   for (let round = 0; round < 5; round++) {
     let isFreed = false;
-    const registry = makeOld(16 * MEBIBYTE, () => {
+    const registry = allocateLongLived(16 * MEBIBYTE, () => {
       isFreed = true;
     });
     for (let i = 0; i < 4; i++) releaseShared(16 * MEBIBYTE);

@@ -5,7 +5,7 @@ import { EntrySource } from "../../../engines/lsm/entry-source.ts";
 import { SingleVersionMerger } from "../../../engines/lsm/single-sources.ts";
 
 /** Creates a source with `perBlock` keys in each block. Every value is the source's `number`. */
-function sourceOf(keys: readonly Buffer[], number: number, perBlock: number, reverse: boolean) {
+function createSource(keys: readonly Buffer[], number: number, perBlock: number, reverse: boolean) {
   const blocks: Uint8Array[] = [];
   for (let from = 0; from < keys.length; from += perBlock) {
     const builder = new BlockBuilder();
@@ -29,7 +29,7 @@ const key = fc
     fc.constantFrom("", "aaaaaaaa", "aaaaaaaz", "aazzzzzzzzzz", "z"),
     fc.array(fc.constantFrom(0, 1, 128, 255), { maxLength: 6 }),
   )
-  .map(([beginning, rest]) => Buffer.concat([Buffer.from(beginning), Buffer.from(rest)]));
+  .map(([prefix, rest]) => Buffer.concat([Buffer.from(prefix), Buffer.from(rest)]));
 
 const keys = fc
   .uniqueArray(key, { selector: (each) => each.toString("hex"), maxLength: 60, size: "max" })
@@ -39,23 +39,23 @@ test.each([false, true])(
   "yields each key once, from its newest source (reverse: %s)",
   (reverse) => {
     const sizes = fc.integer({ min: 1, max: 9 });
-    const merges = (parts: Buffer[][], perBlock: number, perRenewal: number) => {
+    const checkMerge = (parts: Buffer[][], perBlock: number, recomputeInterval: number) => {
       const newest = new Map<string, number>();
       for (const [number, part] of [...parts.entries()].reverse()) {
         for (const each of part) newest.set(each.toString("hex"), number);
       }
       const expected = [...newest].sort(([a], [b]) => (a < b === reverse ? 1 : -1));
-      const sources = parts.map((part, number) => sourceOf(part, number, perBlock, reverse));
+      const sources = parts.map((part, number) => createSource(part, number, perBlock, reverse));
       const merged = new SingleVersionMerger(sources, reverse, () => {});
       const found: [string, number][] = [];
       for (let top = merged.top; top !== undefined; top = merged.top) {
         const bytes = top.run.keys.subarray(top.keyStart, top.keyStart + top.keyLength);
         found.push([Buffer.from(bytes).toString("hex"), top.run.values[top.valueStart]!]);
         merged.advance();
-        if (found.length % perRenewal === 0) merged.recomputeHeads();
+        if (found.length % recomputeInterval === 0) merged.recomputeHeads();
       }
       expect(found).toEqual(expected);
     };
-    fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, merges), { seed: 1 });
+    fc.assert(fc.property(fc.array(keys, { maxLength: 5 }), sizes, sizes, checkMerge), { seed: 1 });
   },
 );

@@ -5,7 +5,7 @@
 import { expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import { openTiny, settle } from "./tiny-levels.ts";
 
@@ -24,13 +24,13 @@ const SETTINGS = {
   level0Trigger: 4,
 };
 
-function keyOf(number: number): Buffer {
+function encodeKey(number: number): Buffer {
   const key = Buffer.alloc(4);
   key.writeUInt32BE(number);
   return key;
 }
 
-function bytesOnDisk(disk: MemoryFileSystem): number {
+function countBytesOnDisk(disk: MemoryFileSystem): number {
   return disk.listSync(STORE_DIR).reduce((sum, name) => {
     const file = disk.openSync(`${STORE_DIR}/${name}`, "read");
     const bytes = file.sizeSync();
@@ -39,18 +39,18 @@ function bytesOnDisk(disk: MemoryFileSystem): number {
   }, 0);
 }
 
-interface Seen {
+interface WriteStats {
   /** The peak number of bytes on disk per byte of data. */
   readonly peak: number;
   /** The largest number of compaction steps that a burst waited for. */
   readonly longestWait: number;
 }
 
-async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Promise<Seen> {
+async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Promise<WriteStats> {
   let peak = 0;
   let longestWait = 0;
   for (let at = 0; at < keys.length; at += BURST) {
-    const burst = keys.slice(at, at + BURST).map((key) => engine.put(keyOf(key), VALUE));
+    const burst = keys.slice(at, at + BURST).map((key) => engine.put(encodeKey(key), VALUE));
     let isDone = false;
     const all = Promise.all(burst).then(() => {
       isDone = true;
@@ -59,7 +59,7 @@ async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Pr
     for (; !isDone; steps++) await undefined;
     await all;
     longestWait = Math.max(longestWait, steps);
-    if (at % (4 * BURST) === 0) peak = Math.max(peak, bytesOnDisk(disk) / DATA_BYTES);
+    if (at % (4 * BURST) === 0) peak = Math.max(peak, countBytesOnDisk(disk) / DATA_BYTES);
   }
   return { peak, longestWait };
 }
@@ -67,10 +67,10 @@ async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Pr
 it("overwrites stay within the space limit, and stall only briefly", async () => {
   const disk = new MemoryFileSystem();
   const engine = await openTiny(disk, { settings: SETTINGS });
-  const each = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
-  await write(engine, disk, each);
+  const allKeys = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
+  await write(engine, disk, allKeys);
   await settle();
-  const random = seeded(SEED);
+  const random = createXorshift(SEED);
   const { peak, longestWait } = await write(
     engine,
     disk,

@@ -13,7 +13,7 @@ const MIB = 1024 * 1024;
 /** A record with this value is slightly smaller than 1/16 MiB. */
 const VALUE = new Uint8Array(MIB / 16 - 64);
 
-interface Watched {
+interface WatchedStore {
   readonly engine: Engine;
   readonly syncs: readonly (PromiseWithResolvers<void> & { readonly log: string })[];
   write(mib: number): Promise<void>;
@@ -21,9 +21,9 @@ interface Watched {
 
 async function withStore(
   options: Partial<EngineOptions>,
-  use: (watched: Watched) => Promise<void>,
+  use: (watched: WatchedStore) => Promise<void>,
 ): Promise<void> {
-  const syncs: Watched["syncs"][number][] = [];
+  const syncs: WatchedStore["syncs"][number][] = [];
   const open = nodeFileSystem.openSync.bind(nodeFileSystem);
   vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {
     const file = open(name, mode);
@@ -91,8 +91,12 @@ describe("the background sync of a log that is filling up", () => {
     });
   });
 
-  const others = [{ scratch: true }, { durability: "group" }, { background: "inline" }] as const;
-  it.each(others)("is skipped with %o", async (options) => {
+  const optionsWithoutSyncAhead = [
+    { scratch: true },
+    { durability: "group" },
+    { background: "inline" },
+  ] as const;
+  it.each(optionsWithoutSyncAhead)("is skipped with %o", async (options) => {
     await withStore(options, async ({ syncs, write }) => {
       await write(3);
       expect(syncs).toEqual([]);

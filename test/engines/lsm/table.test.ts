@@ -15,33 +15,33 @@ import {
 import type { TableOptions } from "../../../engines/lsm/table-writer.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, seeded } from "../support/stores.ts";
+import { bytes, createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import {
   type Entry,
+  formatTestEntry,
   openTable,
   PLAIN_TABLE,
   put,
   randomEntries,
   randomKey,
   readGroups,
-  show,
   writeTable,
 } from "./entries.ts";
 
-function tableOf(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE): Table {
+function createTable(entries: readonly Entry[], options: TableOptions = PLAIN_TABLE): Table {
   const fileSystem = new MemoryFileSystem();
-  const facts = writeTable(fileSystem, 7, entries, options);
+  const metadata = writeTable(fileSystem, 7, entries, options);
   const file = fileSystem.openSync(getTablePath(STORE_DIR, 7), "read");
-  expect(readTableMetadata(file, 7), "the stored metadata equals the writer's").toEqual(facts);
-  return openTable(fileSystem, facts);
+  expect(readTableMetadata(file, 7), "the stored metadata equals the writer's").toEqual(metadata);
+  return openTable(fileSystem, metadata);
 }
 
 /** Like the function above, but the table is read from its unpacked in-memory image. */
-function unpackedTableOf(entries: readonly Entry[], options?: TableOptions): Table {
+function createUnpackedTable(entries: readonly Entry[], options?: TableOptions): Table {
   const fileSystem = new MemoryFileSystem();
-  const facts = writeTable(fileSystem, 7, entries, options);
-  const table = openTable(fileSystem, facts, new BlockCache(2 ** 30));
+  const metadata = writeTable(fileSystem, 7, entries, options);
+  const table = openTable(fileSystem, metadata, new BlockCache(2 ** 30));
   const steps = runJob({ kind: "unpack", dir: STORE_DIR, tableId: 7 }, fileSystem);
   let step = steps.next();
   while (step.done !== true) step = steps.next();
@@ -73,7 +73,7 @@ function expectGet(table: Table, entries: readonly Entry[], key: Uint8Array, seq
 }
 
 /** Returns `key@sequence` for each entry from `start` onwards, in the given direction. */
-function scanned(tables: readonly Table[], reverse: boolean, start: Bound): string[] {
+function scanTables(tables: readonly Table[], reverse: boolean, start: Bound): string[] {
   const options = { reverse, start, aheadBytesMax: 1024, onRead: () => {} };
   const source = new EntrySource(new TableFeeder(tables, options), reverse, start, new EntryRun());
   const seen: string[] = [];
@@ -96,12 +96,12 @@ function expectScan(tables: readonly Table[], entries: readonly Entry[], start: 
     const { key, inclusive } = start;
     const what =
       `${reverse ? "back" : "forward"} from ` + `${Buffer.from(key).toString("hex")} ${inclusive}`;
-    expect(scanned(tables, reverse, start), what).toEqual(names);
+    expect(scanTables(tables, reverse, start), what).toEqual(names);
   }
 }
 
 /** Reads the keys of each block from the file. */
-function keysOfBlocks(table: Table): Uint8Array[][] {
+function readBlockKeys(table: Table): Uint8Array[][] {
   const { offsets, blockCount } = table.map().index;
   const reader = new BlockReader(table.file, table.metadata.id);
   return Array.from({ length: blockCount }, (_, i) => {
@@ -121,12 +121,16 @@ describe("a table", () => {
     { blockBytes: 256, filterBitsPerKey: 10, compress: true, isUnpacked: true },
   ])("returns random entries by key and by range: %o", ({ isUnpacked = false, ...options }) => {
     for (let seed = 1; seed <= 12; seed++) {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const entries = randomEntries(random, 1 + random(250), 1000);
-      const table = isUnpacked ? unpackedTableOf(entries, options) : tableOf(entries, options);
-      expect(readGroups([[table]]).map(show), `seed ${seed}`).toEqual(entries.map(show));
-      const backward = readGroups([[table]], true).map(show);
-      expect(backward, `seed ${seed}`).toEqual(entries.map(show).reverse());
+      const table = isUnpacked
+        ? createUnpackedTable(entries, options)
+        : createTable(entries, options);
+      expect(readGroups([[table]]).map(formatTestEntry), `seed ${seed}`).toEqual(
+        entries.map(formatTestEntry),
+      );
+      const backward = readGroups([[table]], true).map(formatTestEntry);
+      expect(backward, `seed ${seed}`).toEqual(entries.map(formatTestEntry).reverse());
       const keys = [
         ...entries.map(({ key }) => key),
         ...Array.from({ length: 40 }, () => randomKey(random)),
@@ -140,10 +144,10 @@ describe("a table", () => {
   });
 
   it("keeps all versions of a key in one block, which the index finds", () => {
-    const random = seeded(3);
+    const random = createXorshift(3);
     const entries = randomEntries(random, 400, 1);
-    const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
-    const blocks = keysOfBlocks(table);
+    const table = createTable(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
+    const blocks = readBlockKeys(table);
     expect(blocks.length).toBeGreaterThan(20);
     const { index } = table.map();
     for (const [i, keys] of blocks.entries()) {
@@ -160,7 +164,7 @@ describe("a table", () => {
     ]);
     keys.sort(Buffer.compare);
     const entries = keys.map((key, i) => put(key, i + 1, new Uint8Array(64).fill(i)));
-    const table = tableOf(entries, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
+    const table = createTable(entries, { blockBytes: 64, filterBitsPerKey: 10, compress: false });
     expect(table.metadata.blockCount).toBe(keys.length);
     for (const key of keys) {
       expectGet(table, entries, key, Number.POSITIVE_INFINITY);
@@ -172,7 +176,7 @@ describe("a table", () => {
   it("can hold a single entry, with an empty, short or maximum-length key", () => {
     for (const key of [new Uint8Array(0), bytes("k"), new Uint8Array(65_535).fill(0xff)]) {
       const entries = [put(key, 2 ** 40, new Uint8Array(0))];
-      for (const table of [tableOf(entries), unpackedTableOf(entries)]) {
+      for (const table of [createTable(entries), createUnpackedTable(entries)]) {
         expectGet(table, entries, key, Number.POSITIVE_INFINITY);
         expectGet(table, entries, key, 2 ** 40 - 1);
         expectScan([table], entries, { key, inclusive: true });
@@ -191,7 +195,9 @@ describe("a table", () => {
     ];
     for (const compress of [false, true]) {
       const options = { blockBytes: 4096, filterBitsPerKey: 10, compress };
-      const table = compress ? unpackedTableOf(entries, options) : tableOf(entries, options);
+      const table = compress
+        ? createUnpackedTable(entries, options)
+        : createTable(entries, options);
       expect(readGroups([[table]]).map(({ value }) => value.length)).toEqual(
         entries.map(({ value }) => value.length),
       );
@@ -202,7 +208,7 @@ describe("a table", () => {
 
   it("is scanned together with adjacent tables as one sorted run", () => {
     const fileSystem = new MemoryFileSystem();
-    const entries = randomEntries(seeded(4), 300, 1);
+    const entries = randomEntries(createXorshift(4), 300, 1);
     const cuts = entries.flatMap(({ key }, i) => {
       const isNew = i > 0 && Buffer.compare(entries[i - 1]!.key, key) !== 0;
       return isNew && i % 5 === 0 ? [i] : [];
@@ -219,8 +225,8 @@ describe("a table", () => {
   });
 
   it("reports its counts, sizes and bounds in its metadata", () => {
-    const entries = randomEntries(seeded(8), 100, 500);
-    const { metadata } = tableOf(entries);
+    const entries = randomEntries(createXorshift(8), 100, 500);
+    const { metadata } = createTable(entries);
     expect(metadata.entryCount).toBe(100);
     expect(metadata.deleteCount).toBe(entries.filter(({ isDelete }) => isDelete).length);
     expect(metadata.keyBytes).toBe(entries.reduce((sum, { key }) => sum + key.length, 0));

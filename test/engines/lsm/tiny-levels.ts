@@ -44,38 +44,38 @@ export function openTiny(
 /** Asserts that the data files in the folder are exactly those that the manifest lists. */
 export function expectOnlyListed(fileSystem: FileSystem, what: string, dir = STORE_DIR): void {
   const listed = readManifest(fileSystem, dir)!.map(({ name }) => name);
-  const there = fileSystem.listSync(dir).filter((name) => /\.(sst|val|log|tmp)$/.test(name));
-  expect(there, `${what}: the files must match the manifest`).toEqual(listed.sort());
+  const present = fileSystem.listSync(dir).filter((name) => /\.(sst|val|log|tmp)$/.test(name));
+  expect(present, `${what}: the files must match the manifest`).toEqual(listed.sort());
 }
 
 /** Reads the level of each table from the manifest, keyed by file name. */
-export function levelsByName(fileSystem: FileSystem, dir = STORE_DIR): Map<string, number> {
+export function readTableLevels(fileSystem: FileSystem, dir = STORE_DIR): Map<string, number> {
   const tables = (readManifest(fileSystem, dir) ?? []).filter(({ level }) => level !== undefined);
   return new Map(tables.map(({ name, level }) => [name, level!]));
 }
 
-export function tablesOf(fileSystem: FileSystem, dir = STORE_DIR): string[] {
+export function listTableFiles(fileSystem: FileSystem, dir = STORE_DIR): string[] {
   const names = fileSystem.listSync(dir).filter((name) => name.endsWith(".sst"));
   return names.map((name) => path.join(dir, name));
 }
 
 /** Far more microtask ticks than the longest inline background job in these tests needs. */
-const TURNS_MAX = 20_000;
+const TICKS_MAX = 20_000;
 
 /** Lets inline background work finish. That work only ever waits for the microtask queue. */
 export async function settle(): Promise<void> {
-  for (let turn = 0; turn < TURNS_MAX / 10; turn++) await undefined;
+  for (let tick = 0; tick < TICKS_MAX / 10; tick++) await undefined;
 }
 
 /** Returns the promise's value, and fails if it is still pending when nothing is left to run. */
-export async function settled<T>(promise: T | Promise<T>, what: string): Promise<T> {
+export async function expectSettled<T>(promise: T | Promise<T>, what: string): Promise<T> {
   if (!(promise instanceof Promise)) return promise;
   let isSettled = false;
-  const note = () => {
+  const markSettled = () => {
     isSettled = true;
   };
-  promise.then(note, note);
-  for (let turn = 0; turn < TURNS_MAX && !isSettled; turn++) await undefined;
+  promise.then(markSettled, markSettled);
+  for (let tick = 0; tick < TICKS_MAX && !isSettled; tick++) await undefined;
   if (!isSettled) expect.fail(`${what}: the operation hangs`);
   return promise;
 }

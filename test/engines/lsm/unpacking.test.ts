@@ -5,41 +5,41 @@
 import { expect, it } from "vitest";
 import type { Engine, Snapshot } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, seeded, text, thrownBy } from "../support/stores.ts";
-import { openTiny, settle, tablesOf } from "./tiny-levels.ts";
+import { bytes, createXorshift, readContents, text, thrownBy } from "../support/stores.ts";
+import { listTableFiles, openTiny, settle } from "./tiny-levels.ts";
 
 const KEYS = 2000;
 const key = (i: number) => bytes(`key${String(i).padStart(5, "0")}`);
 const value = (i: number) => bytes(`${i}:${"v".repeat(60)}`);
 /** Options that produce one table of many blocks, which fits in the cache. */
-const ROOMY = {
+const LARGE_CACHE_OPTIONS = {
   cacheBytes: 2 * 1024 * 1024,
   settings: { tableBytes: 2 ** 20, levelBaseBytes: 2 ** 20 },
 };
 
-async function filled(fileSystem: MemoryFileSystem): Promise<Engine> {
-  const engine = await openTiny(fileSystem, ROOMY);
+async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
+  const engine = await openTiny(fileSystem, LARGE_CACHE_OPTIONS);
   for (let i = 0; i < KEYS; i++) await engine.put(key(i), value(i));
   await engine.compact();
   return engine;
 }
 
-async function readFrom(engine: Engine, from: number, to: number): Promise<void> {
+async function expectReads(engine: Engine, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++) expect(text(await engine.get(key(i)))).toBe(text(value(i)));
   await settle();
 }
 
 it("a table is served from memory once an eighth of it has been read", async () => {
-  const engine = await filled(new MemoryFileSystem());
-  await readFrom(engine, 0, KEYS / 10);
-  const few = engine.stats();
-  await readFrom(engine, KEYS / 10, KEYS / 10 + 10);
+  const engine = await openFilledStore(new MemoryFileSystem());
+  await expectReads(engine, 0, KEYS / 10);
+  const beforeUnpacking = engine.stats();
+  await expectReads(engine, KEYS / 10, KEYS / 10 + 10);
   expect(engine.stats().cacheMisses, "reading a tenth must not unpack it").toBeGreaterThan(
-    few.cacheMisses!,
+    beforeUnpacking.cacheMisses!,
   );
-  await readFrom(engine, 0, KEYS / 5);
+  await expectReads(engine, 0, KEYS / 5);
   const unpacked = engine.stats();
-  await readFrom(engine, 0, KEYS);
+  await expectReads(engine, 0, KEYS);
   expect(text(await engine.get(bytes("key00100x")))).toBeUndefined();
   const all = engine.stats();
   expect(all.cacheMisses).toBe(unpacked.cacheMisses);
@@ -49,30 +49,30 @@ it("a table is served from memory once an eighth of it has been read", async () 
 });
 
 it("a store that outgrows its cache falls back to caching single blocks", async () => {
-  const engine = await filled(new MemoryFileSystem());
-  await readFrom(engine, 0, KEYS);
+  const engine = await openFilledStore(new MemoryFileSystem());
+  await expectReads(engine, 0, KEYS);
   for (let i = KEYS; i < 30 * KEYS; i++) await engine.put(key(i), value(i));
   await engine.compact();
-  await readFrom(engine, 0, KEYS);
+  await expectReads(engine, 0, KEYS);
   const { cacheMisses } = engine.stats();
-  await readFrom(engine, 10 * KEYS, 30 * KEYS);
+  await expectReads(engine, 10 * KEYS, 30 * KEYS);
   const stats = engine.stats();
   expect(stats.cacheMisses! - cacheMisses!, "every block is read").toBeGreaterThan(10_000);
-  expect(stats.memoryBytes!.cache).toBeLessThanOrEqual(ROOMY.cacheBytes);
+  expect(stats.memoryBytes!.cache).toBeLessThanOrEqual(LARGE_CACHE_OPTIONS.cacheBytes);
   await engine.close();
 });
 
 it("a damaged table is not unpacked, and a read still reports the damaged file", async () => {
   const fileSystem = new MemoryFileSystem();
-  const engine = await filled(fileSystem);
-  const [file] = tablesOf(fileSystem);
+  const engine = await openFilledStore(fileSystem);
+  const [file] = listTableFiles(fileSystem);
   const offset = Buffer.from(fileSystem.readFileSync(file!)).indexOf(value(KEYS - 1));
   const opened = fileSystem.openSync(file!, "write");
   opened.writeSync(bytes("?"), 0, 1, offset);
   opened.closeSync();
-  await readFrom(engine, 0, KEYS / 2);
+  await expectReads(engine, 0, KEYS / 2);
   const { cacheMisses } = engine.stats();
-  await readFrom(engine, KEYS / 2, KEYS - 10);
+  await expectReads(engine, KEYS / 2, KEYS - 10);
   expect(engine.stats().cacheMisses).toBeGreaterThan(cacheMisses!);
   const error = await thrownBy(() => engine.get(key(KEYS - 1)));
   expect(error).toMatchObject({ code: "ENGINE_CORRUPTION", file });
@@ -83,7 +83,7 @@ it("reads do not retry a failed flush", async () => {
   const fileSystem = new MemoryFileSystem();
   let flushes = 0;
   const engine = await openTiny(fileSystem, {
-    ...ROOMY,
+    ...LARGE_CACHE_OPTIONS,
     onEvent: ({ kind, phase }) => {
       if (kind === "flush" && phase === "begin") flushes++;
     },
@@ -97,7 +97,7 @@ it("reads do not retry a failed flush", async () => {
   for (let i = 0; flushes === before; i++) await engine.put(key(i), value(i));
   await settle();
   const failed = flushes;
-  await readFrom(engine, KEYS / 2, KEYS);
+  await expectReads(engine, KEYS / 2, KEYS);
   expect(flushes).toBe(failed);
   fileSystem.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await engine.close();
@@ -105,7 +105,7 @@ it("reads do not retry a failed flush", async () => {
 
 it("reads are correct while tables are created, unpacked and removed", async () => {
   for (let seed = 1; seed <= 5; seed++) {
-    const random = seeded(seed);
+    const random = createXorshift(seed);
     const engine = await openTiny(new MemoryFileSystem(), { cacheBytes: 1024 * 1024 });
     const expected = new Map<string, string>();
     const snapshots: { snapshot: Snapshot; state: Map<string, string> }[] = [];
@@ -130,7 +130,7 @@ it("reads are correct while tables are created, unpacked and removed", async () 
       } else if (kind < 988) await engine.compact();
       else await settle();
     }
-    expect(await contents(engine), `seed ${seed}`).toEqual(expected);
+    expect(await readContents(engine), `seed ${seed}`).toEqual(expected);
     for (const { snapshot } of snapshots) snapshot.close();
     await engine.close();
   }

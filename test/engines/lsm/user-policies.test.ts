@@ -11,37 +11,38 @@ import { InlineBackground } from "../../../engines/lsm/background.ts";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes } from "../support/stores.ts";
-import { openTiny, settle, settled } from "./tiny-levels.ts";
+import { expectSettled, openTiny, settle } from "./tiny-levels.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-policies-"));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 let files = 0;
 
-function moduleWith(code: string): string {
+function writeModule(code: string): string {
   const file = path.join(dir, `policy${++files}.mjs`);
   fs.writeFileSync(file, code);
   return file;
 }
 
-const policyOf = (plan: string, runs = 4): string =>
-  moduleWith(`export const policy = { name: "mine", runs: ${runs}, ${plan} };`);
+const writePolicyModule = (plan: string, runs = 4): string =>
+  writeModule(`export const policy = { name: "mine", runs: ${runs}, ${plan} };`);
 
 const VALUE = Buffer.alloc(1000, "v");
-const keyOf = (i: number) => bytes(String((i * 7) % 1000).padStart(4, "0"));
+const createKey = (i: number) => bytes(String((i * 7) % 1000).padStart(4, "0"));
 
 /** Fills the given number of memtables, with keys chosen so that all tables overlap. */
 async function fill(engine: Engine, memtables: number): Promise<void> {
-  for (let i = 0; i < memtables * 62; i++) await settled(engine.put(keyOf(i), VALUE), `put ${i}`);
+  for (let i = 0; i < memtables * 62; i++)
+    await expectSettled(engine.put(createKey(i), VALUE), `put ${i}`);
   await settle();
 }
 
-function countOf(engine: Engine): number {
-  return Array.from({ length: 1000 }, (_, i) => engine.get(keyOf(i))).filter(Boolean).length;
+function countKeys(engine: Engine): number {
+  return Array.from({ length: 1000 }, (_, i) => engine.get(createKey(i))).filter(Boolean).length;
 }
 
 describe("a custom compaction policy", () => {
   it("receives plain data, and its chosen tables are merged into the target level", async () => {
-    const compaction = policyOf(`plan: ({ levels, ...settings }) => {
+    const compaction = writePolicyModule(`plan: ({ levels, ...settings }) => {
       globalThis.seen = JSON.parse(JSON.stringify({ table: levels[0][0], settings }));
       const tables = levels[0].map(({ id }) => id);
       return tables.length > 4 ? { tables, toLevel: 3 } : undefined;
@@ -50,7 +51,7 @@ describe("a custom compaction policy", () => {
     await fill(engine, 12);
     const { levels = [] } = engine.stats();
     expect(levels.flatMap(({ files }, level) => (files > 0 ? [level] : []))).toEqual([0, 3]);
-    expect(countOf(engine)).toBe(744);
+    expect(countKeys(engine)).toBe(744);
     const { seen } = globalThis as unknown as { seen: Record<string, object> };
     expect(seen.settings).toEqual({
       sizeRatio: 10,
@@ -64,7 +65,7 @@ describe("a custom compaction policy", () => {
 
   it("can modify the keys that it receives without harming the store", async () => {
     const fileSystem = new MemoryFileSystem();
-    const compaction = policyOf(`plan: ({ levels }) => {
+    const compaction = writePolicyModule(`plan: ({ levels }) => {
       for (const { smallest, largest } of levels.flat()) smallest.fill(255), largest.reverse();
       const tables = levels[0].map(({ id }) => id);
       return tables.length > 4 ? { tables, toLevel: 1 } : undefined;
@@ -72,11 +73,11 @@ describe("a custom compaction policy", () => {
     const engine = await openTiny(fileSystem, { settings: { compaction } });
     await fill(engine, 24);
     expect(engine.stats().recovery?.backgroundFailure).toBeUndefined();
-    expect(countOf(engine)).toBe(1000);
+    expect(countKeys(engine)).toBe(1000);
     await engine.close();
-    const again = await openTiny(fileSystem);
-    expect((await again.verify()).problems).toEqual([]);
-    await again.close();
+    const reopened = await openTiny(fileSystem);
+    expect((await reopened.verify()).problems).toEqual([]);
+    await reopened.close();
   });
 
   it.each([
@@ -98,11 +99,13 @@ describe("a custom compaction policy", () => {
     ["violates rule P3", "plan: ({levels: [[t]]}) => t && { tables: [t.id], toLevel: 0 }"],
   ])("with a bug is reported, and the store stays intact: %s", async (message, plan) => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await openTiny(fileSystem, { settings: { compaction: policyOf(plan) } });
+    const engine = await openTiny(fileSystem, {
+      settings: { compaction: writePolicyModule(plan) },
+    });
     await fill(engine, 8);
     expect(engine.stats().recovery?.backgroundFailure).toContain(message);
     expect(engine.stats().compactionDebtBytes).toBe(0);
-    expect(countOf(engine)).toBe(496);
+    expect(countKeys(engine)).toBe(496);
     await expect(fill(engine, 40), "once level 0 is full").rejects.toMatchObject({
       code: "ENGINE_UNAVAILABLE",
       message: expect.stringContaining("compaction policy mine"),
@@ -110,15 +113,15 @@ describe("a custom compaction policy", () => {
     await engine.compact();
     await fill(engine, 4);
     await engine.close();
-    const again = await openTiny(fileSystem);
-    expect(countOf(again)).toBe(1000);
+    const reopened = await openTiny(fileSystem);
+    expect(countKeys(reopened)).toBe(1000);
     await settle();
-    expect((await again.verify()).problems).toEqual([]);
-    await again.close();
+    expect((await reopened.verify()).problems).toEqual([]);
+    await reopened.close();
   });
 
   it("that plans endlessly during a long merge is stopped", async () => {
-    const compaction = policyOf(`plan: ({ levels: [runs, below] }) => {
+    const compaction = writePolicyModule(`plan: ({ levels: [runs, below] }) => {
       const tables = runs.map(({ id }) => id);
       if (runs.length > 1) return { tables, toLevel: 1 };
       return below.length > 1 && runs.length > 0 ? { tables: [tables[0]], toLevel: 0 } : undefined;
@@ -150,13 +153,13 @@ describe("a custom compaction policy", () => {
     expect(engine.stats().recovery?.backgroundFailure).toContain("violates rule P3");
     open();
     await settle();
-    expect(countOf(engine)).toBe(372);
+    expect(countKeys(engine)).toBe(372);
     await engine.close();
     spy.mockRestore();
   });
 
   it("is imported by `prepare`, so opening no longer needs its file", async () => {
-    const compaction = policyOf("plan: () => undefined");
+    const compaction = writePolicyModule("plan: () => undefined");
     await lsmModule.prepare!({ compaction });
     fs.rmSync(compaction);
     const engine = await openTiny(new MemoryFileSystem(), { settings: { compaction } });
@@ -165,7 +168,7 @@ describe("a custom compaction policy", () => {
 
   it("that is missing is rejected for a new store, but an existing store falls back", async () => {
     const fileSystem = new MemoryFileSystem();
-    const compaction = policyOf("plan: () => undefined");
+    const compaction = writePolicyModule("plan: () => undefined");
     const gone = `${compaction}.gone.mjs`;
     const opened = (name: string) => openTiny(fileSystem, { settings: { compaction: name } });
     await expect(opened(gone)).rejects.toMatchObject({
@@ -176,11 +179,11 @@ describe("a custom compaction policy", () => {
     await fill(engine, 3);
     await engine.close();
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    const again = await opened(gone);
+    const reopened = await opened(gone);
     expect(warn.mock.calls.join()).toContain("with leveled instead");
     warn.mockRestore();
-    expect(countOf(again)).toBe(186);
-    await again.close();
+    expect(countKeys(reopened)).toBe(186);
+    await reopened.close();
   });
 
   it.each([
@@ -189,7 +192,7 @@ describe("a custom compaction policy", () => {
     ["`plan` is not a function", "export const other = 1;"],
     ["cannot load compaction policy", "export const ="],
   ])("that is invalid is rejected at open: %s", async (message, code) => {
-    const settings = { compaction: moduleWith(code) };
+    const settings = { compaction: writeModule(code) };
     const opened = openTiny(new MemoryFileSystem(), { settings });
     await expect(opened).rejects.toThrow(message);
   });

@@ -9,13 +9,13 @@ import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, seeded, text, thrownBy } from "../support/stores.ts";
+import { bytes, createXorshift, readContents, text, thrownBy } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import { expectOnlyListed, openTiny, settle } from "./tiny-levels.ts";
 
 const LARGE_BYTES = 1000;
 const KEYS = 300;
-const ROOMY = { largeValueBytes: LARGE_BYTES, tableBytes: 64 * 1024, levelBaseBytes: 64 * 1024 };
+const SETTINGS = { largeValueBytes: LARGE_BYTES, tableBytes: 64 * 1024, levelBaseBytes: 64 * 1024 };
 
 const key = (i: number) => `key${String(i).padStart(4, "0")}`;
 /** Every third value is small. */
@@ -23,7 +23,7 @@ const value = (i: number, round = 0) =>
   `${i}.${round}:${"v".repeat(i % 3 === 0 ? 50 : LARGE_BYTES)}`;
 
 function open(fileSystem: MemoryFileSystem, settings = {}): Promise<Engine> {
-  return openTiny(fileSystem, { settings: { ...ROOMY, ...settings } });
+  return openTiny(fileSystem, { settings: { ...SETTINGS, ...settings } });
 }
 
 async function fill(engine: Engine, round = 0): Promise<Map<string, string>> {
@@ -34,15 +34,15 @@ async function fill(engine: Engine, round = 0): Promise<Map<string, string>> {
   return new Map(Array.from({ length: KEYS }, (_, i) => [key(i), value(i, round)]));
 }
 
-function valueFiles(fileSystem: MemoryFileSystem): string[] {
+function listValueFiles(fileSystem: MemoryFileSystem): string[] {
   const names = fileSystem.listSync(STORE_DIR).filter((name) => name.endsWith(".val"));
   return names.map((name) => path.join(STORE_DIR, name));
 }
 
-const markOf = (fileSystem: MemoryFileSystem): string =>
+const readMarkerLine = (fileSystem: MemoryFileSystem): string =>
   text(fileSystem.readFileSync(path.join(STORE_DIR, "ENGINE")))!.split("\n")[0]!;
 
-async function rest(cursor: Cursor): Promise<string[]> {
+async function readRemainingValues(cursor: Cursor): Promise<string[]> {
   const seen: string[] = [];
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
     for (let i = 0; i < chunk.count; i++) seen.push(text(chunk.value(i))!);
@@ -56,22 +56,22 @@ describe("large values in lsm", () => {
     let engine = await open(fileSystem);
     for (let round = 0; round < 4; round++) {
       const expected = await fill(engine, round);
-      for (const way of ["as written", "compacted", "reopened"]) {
-        if (way === "compacted") await engine.compact();
-        if (way === "reopened") {
+      for (const stage of ["as written", "compacted", "reopened"]) {
+        if (stage === "compacted") await engine.compact();
+        if (stage === "reopened") {
           await engine.close();
           engine = await open(fileSystem);
         }
-        const what = `round ${round}, ${way}`;
+        const what = `round ${round}, ${stage}`;
         for (const [name, wanted] of expected) {
           expect(text(await engine.get(bytes(name))), what).toBe(wanted);
         }
-        expect(await contents(engine), what).toEqual(expected);
-        const backward = await rest(engine.scan({ reverse: true }));
+        expect(await readContents(engine), what).toEqual(expected);
+        const backward = await readRemainingValues(engine.scan({ reverse: true }));
         expect(backward, what).toEqual([...expected.values()].reverse());
       }
     }
-    expect(valueFiles(fileSystem).length).toBeGreaterThan(0);
+    expect(listValueFiles(fileSystem).length).toBeGreaterThan(0);
     expect((await engine.verify()).problems).toEqual([]);
     await engine.close();
   });
@@ -82,33 +82,35 @@ describe("large values in lsm", () => {
     const expected = await fill(first);
     await first.compact();
     await first.close();
-    expect(markOf(fileSystem)).toBe("ringbench-engine lsm 1");
-    expect(valueFiles(fileSystem)).toEqual([]);
+    expect(readMarkerLine(fileSystem)).toBe("ringbench-engine lsm 1");
+    expect(listValueFiles(fileSystem)).toEqual([]);
     const engine = await open(fileSystem);
-    expect(await contents(engine)).toEqual(expected);
-    expect(markOf(fileSystem)).toBe("ringbench-engine lsm 1");
+    expect(await readContents(engine)).toEqual(expected);
+    expect(readMarkerLine(fileSystem)).toBe("ringbench-engine lsm 1");
     await engine.put(bytes(key(0)), bytes(value(0, 1)));
     const cursor = engine.scan();
     await engine.compact();
-    expect(markOf(fileSystem)).toBe("ringbench-engine lsm 2");
-    const large = [...expected.values()].filter((each) => each.length >= LARGE_BYTES);
-    const files = valueFiles(fileSystem).map((file) => text(fileSystem.readFileSync(file)));
-    const there = files.join();
-    expect(large.filter((each) => !there.includes(each))).toEqual([]);
-    expect(await rest(cursor)).toEqual([value(0, 1), ...expected.values()].toSpliced(1, 1));
+    expect(readMarkerLine(fileSystem)).toBe("ringbench-engine lsm 2");
+    const large = [...expected.values()].filter((stored) => stored.length >= LARGE_BYTES);
+    const files = listValueFiles(fileSystem).map((file) => text(fileSystem.readFileSync(file)));
+    const fileContents = files.join();
+    expect(large.filter((stored) => !fileContents.includes(stored))).toEqual([]);
+    expect(await readRemainingValues(cursor)).toEqual(
+      [value(0, 1), ...expected.values()].toSpliced(1, 1),
+    );
     await engine.close();
   });
 
   it("have their space reclaimed when they are overwritten or deleted", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await open(fileSystem);
-    const random = seeded(3);
+    const random = createXorshift(3);
     let highest = 0;
     for (let step = 0; step < 6000; step++) {
       await engine.put(bytes(key(random(KEYS))), bytes(value(1, step)));
       if (step % 100 > 0) continue;
       await settle();
-      const sizes = valueFiles(fileSystem).map((file) => fileSystem.readFileSync(file).length);
+      const sizes = listValueFiles(fileSystem).map((file) => fileSystem.readFileSync(file).length);
       highest = Math.max(
         highest,
         sizes.reduce((sum, size) => sum + size, 0),
@@ -120,7 +122,7 @@ describe("large values in lsm", () => {
     for (let i = 0; i < KEYS; i++) await engine.delete(bytes(key(i)));
     await engine.compact();
     await settle();
-    expect(valueFiles(fileSystem)).toEqual([]);
+    expect(listValueFiles(fileSystem)).toEqual([]);
     expectOnlyListed(fileSystem, "after deleting all keys");
     await engine.close();
   });
@@ -130,28 +132,28 @@ describe("large values in lsm", () => {
     const engine = await open(fileSystem);
     const old = await fill(engine, 1);
     await engine.compact();
-    const pinned = valueFiles(fileSystem);
+    const pinned = listValueFiles(fileSystem);
     const cursor = engine.scan();
     const snapshot = engine.snapshot();
     const later = await fill(engine, 2);
     await engine.compact();
     await settle();
     for (const file of pinned) expect(fileSystem.existsSync(file), file).toBe(true);
-    expect(await rest(cursor)).toEqual([...old.values()]);
+    expect(await readRemainingValues(cursor)).toEqual([...old.values()]);
     await cursor.close();
-    expect(await rest(engine.scan({ snapshot }))).toEqual([...old.values()]);
+    expect(await readRemainingValues(engine.scan({ snapshot }))).toEqual([...old.values()]);
     snapshot.close();
     await engine.compact();
     await settle();
     expectOnlyListed(fileSystem, "after closing both");
     for (const file of pinned) expect(fileSystem.existsSync(file), file).toBe(false);
-    expect(await contents(engine)).toEqual(later);
+    expect(await readContents(engine)).toEqual(later);
     await engine.close();
   });
 
   it("are scanned with few reads, and are not read by a keys-only scan", async () => {
     let reads = 0;
-    class Counted extends MemoryFileSystem {
+    class ReadCountingFileSystem extends MemoryFileSystem {
       override openSync(filePath: string, mode: OpenMode): File {
         const file = super.openSync(filePath, mode);
         if (!filePath.endsWith(".val") || mode !== "read") return file;
@@ -162,14 +164,14 @@ describe("large values in lsm", () => {
         return { path: filePath, readSync, closeSync: () => file.closeSync() } as File;
       }
     }
-    const engine = await open(new Counted(), { memtableBytes: 64 * 1024 });
+    const engine = await open(new ReadCountingFileSystem(), { memtableBytes: 64 * 1024 });
     for (let i = 0; i < 60; i++) await engine.put(bytes(key(i)), bytes(value(1, i)));
     await engine.compact();
     for (const reverse of [false, true]) {
       reads = 0;
-      expect(await rest(engine.scan({ reverse, keysOnly: true }))).toHaveLength(60);
+      expect(await readRemainingValues(engine.scan({ reverse, keysOnly: true }))).toHaveLength(60);
       expect(reads).toBe(0);
-      expect(await rest(engine.scan({ reverse }))).toHaveLength(60);
+      expect(await readRemainingValues(engine.scan({ reverse }))).toHaveLength(60);
       expect(reads, `reverse: ${reverse}`).toBeLessThanOrEqual(8);
     }
     await engine.close();
@@ -177,12 +179,12 @@ describe("large values in lsm", () => {
 });
 
 describe("corruption in an lsm value file", () => {
-  async function damaged(change: (file: File, sizeBytes: number) => void) {
+  async function openDamagedStore(change: (file: File, sizeBytes: number) => void) {
     const fileSystem = new MemoryFileSystem();
     const engine = await open(fileSystem);
     const expected = await fill(engine);
     await engine.compact();
-    const [file] = valueFiles(fileSystem);
+    const [file] = listValueFiles(fileSystem);
     const opened = fileSystem.openSync(file!, "write");
     change(opened, opened.sizeSync());
     opened.closeSync();
@@ -200,21 +202,21 @@ describe("corruption in an lsm value file", () => {
     // Offsets within the first record: its checksum, lengths, sequence number, key and value.
     for (const at of [0, 5, 6, 8, 13, 21, 30, 500]) {
       const offset = LOG_HEADER_BYTES + at;
-      const { engine, expected, file } = await damaged((opened) => flip(opened, offset));
-      const where = { code: "ENGINE_CORRUPTION", file, offset: LOG_HEADER_BYTES };
+      const { engine, expected, file } = await openDamagedStore((opened) => flip(opened, offset));
+      const expectedError = { code: "ENGINE_CORRUPTION", file, offset: LOG_HEADER_BYTES };
       const refused: string[] = [];
       for (const [name, wanted] of expected) {
         const error = await thrownBy(async () => {
           expect(text(await engine.get(bytes(name)))).toBe(wanted);
         });
         if (error === undefined) continue;
-        expect(error, `byte ${at}, get ${name}`).toMatchObject(where);
+        expect(error, `byte ${at}, get ${name}`).toMatchObject(expectedError);
         refused.push(name);
       }
       expect(refused, `byte ${at}`).toHaveLength(1);
       for (const reverse of [false, true]) {
-        const error = await thrownBy(() => rest(engine.scan({ reverse })));
-        expect(error, `byte ${at}, scan`).toMatchObject(where);
+        const error = await thrownBy(() => readRemainingValues(engine.scan({ reverse })));
+        expect(error, `byte ${at}, scan`).toMatchObject(expectedError);
       }
       const { problems } = await engine.verify();
       expect(problems, `byte ${at}`).toMatchObject([{ file, offset: LOG_HEADER_BYTES }]);
@@ -223,7 +225,7 @@ describe("corruption in an lsm value file", () => {
   });
 
   it("is reported before any file is changed if the file is truncated or missing", async () => {
-    const { fileSystem, engine, file } = await damaged((opened, sizeBytes) => {
+    const { fileSystem, engine, file } = await openDamagedStore((opened, sizeBytes) => {
       opened.truncateSync(sizeBytes - 8);
     });
     expect((await engine.verify()).problems).toMatchObject([{ file }]);
@@ -252,7 +254,7 @@ describe("corruption in an lsm value file", () => {
         return fileSystem;
       }),
     );
-    const [file] = valueFiles(folders[0]!);
+    const [file] = listValueFiles(folders[0]!);
     const files = new Map(folders[0]!.files()).set(file!, folders[1]!.readFileSync(file!));
     const fileSystem = new MemoryFileSystem(files);
     const table = file!.replace(".val", ".sst");
@@ -264,7 +266,7 @@ describe("corruption in an lsm value file", () => {
   });
 
   it("fails the compaction that would move the value, and the file is kept", async () => {
-    const { fileSystem, engine, expected, file } = await damaged((opened) => {
+    const { fileSystem, engine, expected, file } = await openDamagedStore((opened) => {
       flip(opened, LOG_HEADER_BYTES + 100);
     });
     // Turn most of the file into garbage, except its first value.

@@ -9,10 +9,10 @@ import {
   varintBytes,
   writeVarint,
 } from "../../../engines/storage/varint.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
-function numbers(): number[] {
-  const random = seeded(5);
+function createNumbers(): number[] {
+  const random = createXorshift(5);
   const list = [0];
   for (let exponent = 0; exponent <= 53; exponent++) {
     for (const near of [2 ** exponent - 1, 2 ** exponent, 2 ** exponent + 1]) {
@@ -27,7 +27,7 @@ function numbers(): number[] {
 
 describe("varint", () => {
   it("reads back a sequence of numbers", () => {
-    const list = numbers();
+    const list = createNumbers();
     const bytes = new Uint8Array(list.length * VARINT_BYTES_MAX);
     let at = 0;
     for (const number of list) {
@@ -43,7 +43,7 @@ describe("varint", () => {
 
   it("resumes decoding at the third byte", () => {
     const bytes = new Uint8Array(VARINT_BYTES_MAX);
-    for (const number of numbers().filter((each) => each >= 2 ** 14)) {
+    for (const number of createNumbers().filter((each) => each >= 2 ** 14)) {
       writeVarint(bytes, 0, number);
       const low = (bytes[0]! & 127) | ((bytes[1]! & 127) << 7);
       expect(readLongVarint(bytes, 2, low), `${number}`).toBe(number);

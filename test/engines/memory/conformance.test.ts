@@ -12,7 +12,7 @@ import { conformanceCases, runConformanceCase } from "../../../engines/conforman
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { engine } from "./tiny-memory.ts";
 
-const EVERYDAY = /^(cursors|snapshots|maintenance: [^f]|power: a power loss at group)/;
+const DEFAULT_CASES = /^(cursors|snapshots|maintenance: [^f]|power: a power loss at group)/;
 
 describe("conformance of the memory engine with a tiny budget", () => {
   const tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-tiny-memory-"));
@@ -20,12 +20,12 @@ describe("conformance of the memory engine with a tiny budget", () => {
   const specifier = fileURLToPath(new URL("./tiny-memory.ts", import.meta.url));
   const options = { fileSystem: nodeFileSystem, tempDir, specifier };
   const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-  for (const one of conformanceCases()) {
-    if (findSkipReason(one, engine.supports, options) !== undefined) continue;
-    if (!isNightly && !EVERYDAY.test(one.name)) continue;
-    test(one.name, async () => {
-      const result = await runConformanceCase(one, engine, options);
-      expect(result).toMatchObject({ name: one.name, outcome: "passed" });
+  for (const testCase of conformanceCases()) {
+    if (findSkipReason(testCase, engine.supports, options) !== undefined) continue;
+    if (!isNightly && !DEFAULT_CASES.test(testCase.name)) continue;
+    test(testCase.name, async () => {
+      const result = await runConformanceCase(testCase, engine, options);
+      expect(result).toMatchObject({ name: testCase.name, outcome: "passed" });
     });
   }
 });

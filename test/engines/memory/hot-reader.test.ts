@@ -8,35 +8,35 @@ import { Random } from "../../../workloads/random.ts";
 
 const BUDGET_BYTES = 64 * 1024;
 
-function followedValues(budgetBytes: number) {
+function createWriterAndReader(budgetBytes: number) {
   const hot = new HotValues(budgetBytes);
   const reader = new HotReader(budgetBytes);
-  hot.share((news) => reader.applyUpdate(news));
-  hot.sendState((news) => reader.applyUpdate(news));
+  hot.share((update) => reader.applyUpdate(update));
+  hot.sendState((update) => reader.applyUpdate(update));
   const put = (key: Uint8Array, value: Uint8Array) => hot.put(key, 0, key.length, value);
   return { hot, reader, put };
 }
 
-const keyOf = (number: number) => new TextEncoder().encode(`key ${number}`.padEnd(16));
-const filled = (number: number, length: number) => new Uint8Array(length).fill(number);
+const createKey = (number: number) => new TextEncoder().encode(`key ${number}`.padEnd(16));
+const createValue = (number: number, length: number) => new Uint8Array(length).fill(number);
 
 test.each([
   ["evicted", BUDGET_BYTES, 3000],
   ["split", 2 ** 22, 20_000],
 ])("a reader sees the writer's values while pages and tables are %s", (_, budgetBytes, keys) => {
-  const { hot, reader, put } = followedValues(budgetBytes);
+  const { hot, reader, put } = createWriterAndReader(budgetBytes);
   const random = new Random(1);
   let found = 0;
   for (let step = 0; step < 40_000; step++) {
-    const key = keyOf(random.nextBelow(keys));
+    const key = createKey(random.nextBelow(keys));
     if (step % 5 === 0) hot.remove(key, 0, key.length);
-    else put(key, filled(step, 50 + random.nextBelow(10)));
-    const other = keyOf(random.nextBelow(keys));
-    const place = hot.find(other, 0, other.length);
+    else put(key, createValue(step, 50 + random.nextBelow(10)));
+    const other = createKey(random.nextBelow(keys));
+    const address = hot.find(other, 0, other.length);
     const value = reader.read(other);
-    if (place !== 0) found++;
-    const expected = place === 0 ? undefined : hot.read(place);
-    if (Buffer.compare(value ?? keyOf(0), expected ?? keyOf(0)) !== 0) {
+    if (address !== 0) found++;
+    const expected = address === 0 ? undefined : hot.read(address);
+    if (Buffer.compare(value ?? createKey(0), expected ?? createKey(0)) !== 0) {
       expect(value, `step ${step}`).toEqual(expected);
     }
   }
@@ -44,9 +44,9 @@ test.each([
 });
 
 test("a read is discarded if the record's memory is reused during the read", () => {
-  const { reader, put } = followedValues(BUDGET_BYTES);
-  const key = keyOf(0);
-  put(key, filled(7, 48));
+  const { reader, put } = createWriterAndReader(BUDGET_BYTES);
+  const key = createKey(0);
+  put(key, createValue(7, 48));
   let lastBytes = 0;
   let onLastByte = () => void lastBytes++;
   const watched = new Proxy(key, {
@@ -55,22 +55,22 @@ test("a read is discarded if the record's memory is reused during the read", () 
       return Reflect.get(target, name, target);
     },
   });
-  expect(reader.read(watched)).toEqual(filled(7, 48));
+  expect(reader.read(watched)).toEqual(createValue(7, 48));
   // The final access to the key's last byte is the key comparison, just before the value is copied.
   let left = lastBytes;
   onLastByte = () => {
-    if (--left === 0) for (let i = 1; i < 3000; i++) put(keyOf(i), filled(9, 48));
+    if (--left === 0) for (let i = 1; i < 3000; i++) put(createKey(i), createValue(9, 48));
   };
   expect(reader.read(watched)).toBeUndefined();
 });
 
 test("a value is invisible to readers while it is locked for a write", () => {
-  const { hot, reader, put } = followedValues(BUDGET_BYTES);
-  const key = keyOf(0);
-  put(key, filled(1, 48));
+  const { hot, reader, put } = createWriterAndReader(BUDGET_BYTES);
+  const key = createKey(0);
+  put(key, createValue(1, 48));
   const release = hot.lockForWrite(key, 0, key.length);
-  put(keyOf(1), filled(2, 48));
+  put(createKey(1), createValue(2, 48));
   expect(reader.read(key)).toBeUndefined();
   release();
-  expect(reader.read(key)).toEqual(filled(1, 48));
+  expect(reader.read(key)).toEqual(createValue(1, 48));
 });

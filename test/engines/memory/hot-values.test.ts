@@ -4,34 +4,35 @@
 
 import { describe, expect, it } from "vitest";
 import { HotValues } from "../../../engines/memory/hot-values.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 import { PolicyModel } from "./policy-model.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 const BUDGET_BYTES = 64 * 1024;
 
 function read(hot: HotValues, key: Uint8Array): Uint8Array | undefined {
-  const place = hot.find(key, 0, key.length);
-  return place === 0 ? undefined : hot.read(place);
+  const address = hot.find(key, 0, key.length);
+  return address === 0 ? undefined : hot.read(address);
 }
 
 /** Reads a value without counting the read as an access. */
 function peek(hot: HotValues, key: Uint8Array): Uint8Array | undefined {
-  const place = hot.find(key, 0, key.length);
-  if (place === 0) return undefined;
-  const start = hot.records.valueStart(place);
-  return hot.records.pageBytes(place).slice(start, start + hot.records.valueLength(place));
+  const address = hot.find(key, 0, key.length);
+  if (address === 0) return undefined;
+  const start = hot.records.valueStart(address);
+  return hot.records.pageBytes(address).slice(start, start + hot.records.valueLength(address));
 }
 
 describe("hot values", () => {
   it.each(isNightly ? [1, 2, 3, 4] : [3, 4])("match the model's contents, seed %i", (seed) => {
-    const random = seeded(seed);
+    const random = createXorshift(seed);
     const hot = new HotValues(BUDGET_BYTES);
     const model = new PolicyModel(BUDGET_BYTES);
     const keys = Array.from({ length: 1500 }, (_, i) => `key${i}`.padEnd(4 + (i % 13), "-"));
     // The seed selects the value sizes: overwrites that rarely leave dead records, overwrites that
     // often do, or a mix with some large values.
-    const sizeOf = () => [60, 60 + random(8), random(200), random(20) === 0 ? 3000 : 90][seed - 1]!;
+    const pickSize = () =>
+      [60, 60 + random(8), random(200), random(20) === 0 ? 3000 : 90][seed - 1]!;
     const pick = () => keys[random(4) === 0 ? random(keys.length) : random(120)]!;
     for (let step = 0; step < 6000; step++) {
       const key = pick();
@@ -41,7 +42,7 @@ describe("hot values", () => {
         hot.remove(bytes, 0, bytes.length);
         model.remove(key);
       } else if (action < 6) {
-        const value = new Uint8Array(sizeOf()).fill(step);
+        const value = new Uint8Array(pickSize()).fill(step);
         hot.put(bytes, 0, bytes.length, value);
         model.put(key, value);
       } else {
@@ -49,7 +50,7 @@ describe("hot values", () => {
         const expected = model.get(key);
         expect(found, `seed ${seed}, step ${step}, get ${key}`).toEqual(expected);
         if (found === undefined) {
-          const value = new Uint8Array(sizeOf()).fill(step);
+          const value = new Uint8Array(pickSize()).fill(step);
           hot.put(bytes, 0, bytes.length, value);
           model.put(key, value);
         }
@@ -79,7 +80,7 @@ describe("hot values", () => {
 
   it("use bounded memory when values repeatedly change size", () => {
     const hot = new HotValues(16 * 1024 * 1024);
-    const random = seeded(9);
+    const random = createXorshift(9);
     const keys = Array.from({ length: 2000 }, (_, i) => Buffer.from(`key${i}`));
     let live = 0;
     const sizes = new Map<Buffer, number>();
@@ -107,15 +108,15 @@ class Lru {
   }
 
   get(key: number, sizeBytes: number): boolean {
-    const isThere = this.#values.delete(key);
+    const isHit = this.#values.delete(key);
     this.#values.set(key, sizeBytes);
-    if (!isThere) this.#bytes += sizeBytes;
+    if (!isHit) this.#bytes += sizeBytes;
     for (const [oldest, size] of this.#values) {
       if (this.#bytes <= this.#budgetBytes) break;
       this.#values.delete(oldest);
       this.#bytes -= size;
     }
-    return isThere;
+    return isHit;
   }
 }
 
@@ -146,27 +147,27 @@ describe("a scan made of individual gets", () => {
     const value = new Uint8Array(100);
     const hot = new HotValues(budgetBytes);
     const lru = new Lru(budgetBytes);
-    const draw = zipf(20_000, seeded(5));
-    const ask = (key: number): [boolean, boolean] => {
+    const draw = zipf(20_000, createXorshift(5));
+    const access = (key: number): [boolean, boolean] => {
       const bytes = Buffer.from(`k${String(key).padStart(8, "0")}`);
       const isHot = read(hot, bytes) !== undefined;
       if (!isHot) hot.put(bytes, 0, bytes.length, value);
       return [isHot, lru.get(key, 128)];
     };
-    const rates = (count: number): [number, number] => {
+    const measureHitRates = (count: number): [number, number] => {
       let hits = 0;
       let lruHits = 0;
       for (let i = 0; i < count; i++) {
-        const [isHot, inLru] = ask(draw());
+        const [isHot, inLru] = access(draw());
         hits += isHot ? 1 : 0;
         lruHits += inLru ? 1 : 0;
       }
       return [hits / count, lruHits / count];
     };
-    rates(200_000);
-    const [before, lruBefore] = rates(4000);
-    for (let key = 1_000_000; key < 1_020_000; key++) ask(key);
-    const [after, lruAfter] = rates(4000);
+    measureHitRates(200_000);
+    const [before, lruBefore] = measureHitRates(4000);
+    for (let key = 1_000_000; key < 1_020_000; key++) access(key);
+    const [after, lruAfter] = measureHitRates(4000);
     process.stdout.write(
       `hit rate before and after a scan: ${before} ${after}, LRU: ${lruBefore} ${lruAfter}\n`,
     );

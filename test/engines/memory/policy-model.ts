@@ -22,7 +22,7 @@ interface ModelPage {
   used: number;
 }
 
-type Name = "small" | "main";
+type QueueName = "small" | "main";
 
 function recordBytes(keyBytes: number, valueBytes: number): number {
   const head = Math.ceil((12 + keyBytes) / 4) * 4;
@@ -32,10 +32,10 @@ function recordBytes(keyBytes: number, valueBytes: number): number {
 export class PolicyModel {
   readonly #pageBytes: number;
   readonly #limit: number;
-  readonly #queues: Record<Name, ModelPage[]> = { small: [], main: [] };
-  readonly #open: Record<Name, ModelPage | undefined> = { small: undefined, main: undefined };
+  readonly #queues: Record<QueueName, ModelPage[]> = { small: [], main: [] };
+  readonly #open: Record<QueueName, ModelPage | undefined> = { small: undefined, main: undefined };
   /** The next page number. If pages tie for cleaning, the lowest number is cleaned first. */
-  #numbers = 1;
+  #nextPageNumber = 1;
   readonly #free: number[] = [];
   readonly #spare: number[] = [];
   #credit = 0;
@@ -74,7 +74,7 @@ export class PolicyModel {
     const hash = hashKey(bytes);
     const wanted = recordBytes(bytes.length, value.length);
     const found = this.#find(key);
-    let queue: Name = "small";
+    let queue: QueueName = "small";
     let frequency = 0;
     if (found !== undefined) {
       const { record } = found;
@@ -92,7 +92,7 @@ export class PolicyModel {
       queue = "main";
     }
     if (wanted * 8 > this.#limit) return;
-    this.#makeRoom(queue, wanted);
+    this.#ensureCapacity(queue, wanted);
     const keyBytes = bytes.length;
     this.#add(queue, { key, hash, keyBytes, extent: wanted, value, frequency, dead: false });
   }
@@ -108,25 +108,25 @@ export class PolicyModel {
 
   #find(key: string): { page: ModelPage; record: ModelRecord } | undefined {
     for (const page of this.#pages()) {
-      const record = page.records.find((one) => one.key === key && !one.dead);
+      const record = page.records.find((candidate) => candidate.key === key && !candidate.dead);
       if (record !== undefined) return { page, record };
     }
     return undefined;
   }
 
-  #live(page: ModelPage): number {
+  #countLiveBytes(page: ModelPage): number {
     return page.records.reduce((sum, record) => sum + (record.dead ? 0 : record.extent), 0);
   }
 
   #drop(page: ModelPage, record: ModelRecord): void {
     record.dead = true;
     const isOpen = page === this.#open.small || page === this.#open.main;
-    if (this.#live(page) > 0 || isOpen) return;
+    if (this.#countLiveBytes(page) > 0 || isOpen) return;
     this.#unlink(page);
     this.#release(page);
   }
 
-  #unlink(page: ModelPage): Name {
+  #unlink(page: ModelPage): QueueName {
     const name = this.#queues.small.includes(page) ? "small" : "main";
     this.#queues[name] = this.#queues[name].filter((other) => other !== page);
     if (this.#open[name] === page) this.#open[name] = undefined;
@@ -138,30 +138,30 @@ export class PolicyModel {
     (isSpare ? this.#spare : this.#free).push(page.number);
   }
 
-  #add(queue: Name, record: ModelRecord): void {
-    const isOwn = record.extent > this.#pageBytes / 8;
-    let page = isOwn ? undefined : this.#open[queue];
+  #add(queue: QueueName, record: ModelRecord): void {
+    const needsOwnPage = record.extent > this.#pageBytes / 8;
+    let page = needsOwnPage ? undefined : this.#open[queue];
     if (page === undefined || page.used + record.extent > page.size) {
-      const spare = isOwn ? undefined : this.#spare.pop();
-      const number = spare ?? this.#free.pop() ?? this.#numbers++;
-      page = { number, records: [], size: isOwn ? record.extent : this.#pageBytes, used: 0 };
+      const spare = needsOwnPage ? undefined : this.#spare.pop();
+      const number = spare ?? this.#free.pop() ?? this.#nextPageNumber++;
+      page = { number, records: [], size: needsOwnPage ? record.extent : this.#pageBytes, used: 0 };
       this.#queues[queue].push(page);
-      if (!isOwn) this.#open[queue] = page;
+      if (!needsOwnPage) this.#open[queue] = page;
     }
     page.records.push(record);
     page.used += record.extent;
   }
 
-  #makeRoom(queue: Name, bytes: number): void {
-    const isOwn = bytes > this.#pageBytes / 8;
+  #ensureCapacity(queue: QueueName, bytes: number): void {
+    const needsOwnPage = bytes > this.#pageBytes / 8;
     const open = this.#open[queue];
-    if (!isOwn && open !== undefined && open.used + bytes <= open.size) return;
+    if (!needsOwnPage && open !== undefined && open.used + bytes <= open.size) return;
     for (let i = 0; i < 2; i++) {
-      const debris = this.#debris();
-      if (debris === undefined) break;
-      this.#clean(debris);
+      const fragmented = this.#findPageToClean();
+      if (fragmented === undefined) break;
+      this.#clean(fragmented);
     }
-    const missing = () => (isOwn ? bytes : this.#spare.length > 0 ? 0 : this.#pageBytes);
+    const missing = () => (needsOwnPage ? bytes : this.#spare.length > 0 ? 0 : this.#pageBytes);
     while (this.memoryBytes() + missing() > this.#limit) {
       this.#evict();
       if (this.memoryBytes() > this.#limit && this.#spare.length > 0) {
@@ -170,17 +170,17 @@ export class PolicyModel {
     }
   }
 
-  #debris(): ModelPage | undefined {
+  #findPageToClean(): ModelPage | undefined {
     const pages = this.#pages();
-    const live = pages.reduce((sum, page) => sum + this.#live(page), 0);
+    const live = pages.reduce((sum, page) => sum + this.#countLiveBytes(page), 0);
     const memory = this.memoryBytes();
     if ((memory - live) * 4 <= memory) return undefined;
     const isOpen = (page: ModelPage) => page === this.#open.small || page === this.#open.main;
-    const dead = (page: ModelPage) => page.used - this.#live(page);
+    const dead = (page: ModelPage) => page.used - this.#countLiveBytes(page);
     const candidates = pages.filter((page) => page.size === this.#pageBytes && !isOpen(page));
     const most = Math.max(0, ...candidates.map(dead));
     const [page] = candidates
-      .filter((one) => dead(one) === most)
+      .filter((candidate) => dead(candidate) === most)
       .sort((left, right) => left.number - right.number);
     return page !== undefined && most * 4 >= page.size ? page : undefined;
   }
@@ -191,7 +191,7 @@ export class PolicyModel {
     this.#release(page);
   }
 
-  #copy(queue: Name, record: ModelRecord, frequency: number): void {
+  #copy(queue: QueueName, record: ModelRecord, frequency: number): void {
     const extent = recordBytes(record.keyBytes, record.value.length);
     this.#add(queue, { ...record, extent, frequency });
   }
@@ -202,21 +202,21 @@ export class PolicyModel {
     const name = smallBytes > this.#limit * 0.1 || main.length === 0 ? "small" : "main";
     const page = this.#queues[name][0]!;
     this.#unlink(page);
-    const lowest = name === "small" ? 2 : 1;
+    const minFrequency = name === "small" ? 2 : 1;
     this.#credit = Math.min(8 * this.#pageBytes, this.#credit + page.size / 2);
     const live = page.records.filter((record) => !record.dead);
-    let kept = 4;
-    for (; kept > lowest; kept--) {
+    let keptFrequency = 4;
+    for (; keptFrequency > minFrequency; keptFrequency--) {
       const bytes = live
-        .filter((record) => record.frequency === kept - 1)
+        .filter((record) => record.frequency === keptFrequency - 1)
         .reduce((sum, record) => sum + record.extent, 0);
       if (bytes > this.#credit) break;
       this.#credit -= bytes;
     }
     let stayed = false;
     for (const record of live) {
-      let stays = record.frequency >= kept;
-      if (!stays && record.frequency === kept - 1 && record.frequency >= lowest) {
+      let stays = record.frequency >= keptFrequency;
+      if (!stays && record.frequency === keptFrequency - 1 && record.frequency >= minFrequency) {
         stays = record.extent <= this.#credit;
         if (stays) this.#credit -= record.extent;
       }

@@ -11,7 +11,7 @@ import { completeOptions } from "../../../engines/options.ts";
 import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem, systemClock } from "../../../engines/storage/machine.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, text } from "../support/stores.ts";
+import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
 import { TINY_SETTINGS, engine as tinyModule } from "./tiny-memory.ts";
 
 const COUNT = 1200;
@@ -22,7 +22,7 @@ async function fill(engine: Engine): Promise<void> {
   for (let i = 0; i < COUNT; i++) await engine.put(bytes(key(i)), bytes(newValue(i)));
 }
 
-function filesOf(dir: string): string[] {
+function listDataFiles(dir: string): string[] {
   return fs.readdirSync(dir).filter((name) => /\.(log|snap)$/.test(name));
 }
 
@@ -49,12 +49,12 @@ describe("writing a snapshot file", () => {
         seen += chunk.count;
       }
       expect(seen).toBe(COUNT);
-      const pinned = filesOf(dir).length;
+      const pinned = listDataFiles(dir).length;
       snapshot.close();
       await engine.compact();
-      expect((await contents(engine)).size).toBe(COUNT / 2);
+      expect((await readContents(engine)).size).toBe(COUNT / 2);
       await engine.close();
-      expect(filesOf(dir).length).toBeLessThan(pinned);
+      expect(listDataFiles(dir).length).toBeLessThan(pinned);
     });
   });
 
@@ -70,7 +70,7 @@ describe("writing a snapshot file", () => {
       await fill(engine);
       await Promise.all([engine.compact(), engine.compact(), engine.compact()]);
       expect(phases).toEqual(["begin 1", "end 1", "begin 2", "end 2", "begin 3", "end 3"]);
-      expect((await contents(engine)).size).toBe(COUNT);
+      expect((await readContents(engine)).size).toBe(COUNT);
       await engine.close();
     });
   });
@@ -113,8 +113,8 @@ describe("writing a snapshot file", () => {
       expect(engine.stats().spaceAmplification).toBeLessThan(1.2);
       expect(engine.stats().deadBytes).toBeLessThan(1000);
       await engine.close();
-      expect(filesOf(dir).length).toBe(engine.stats().files);
-      expect(filesOf(dir).filter((name) => name.endsWith(".snap")).length).toBeGreaterThan(2);
+      expect(listDataFiles(dir).length).toBe(engine.stats().files);
+      expect(listDataFiles(dir).filter((name) => name.endsWith(".snap")).length).toBeGreaterThan(2);
     });
   });
 
@@ -149,23 +149,23 @@ describe("writing a snapshot file", () => {
       };
       await check(engine);
       await engine.close();
-      const again = await open(memoryModule, dir, { settings });
-      await check(again);
-      await again.close();
+      const reopened = await open(memoryModule, dir, { settings });
+      await check(reopened);
+      await reopened.close();
     });
   });
 });
 
 /** Measures the longest event-loop ticks while a million keys are written to a snapshot file. */
-async function longestTurns(dir: string): Promise<string> {
+async function measureLongestTicks(dir: string): Promise<string> {
   const settings = { snapshotLogBytes: 2 ** 40 };
   const engine = await memoryModule.open(completeOptions({ dir, settings }));
   const value = new Uint8Array(100).fill(7);
-  const random = seeded(1);
+  const random = createXorshift(1);
   for (let i = 0; i < 1_000_000; i++) await engine.put(bytes(`k${i}`.padStart(16, "0")), value);
   await engine.flush();
   const probe = nodeFileSystem.openSync(path.join(dir, "ENGINE"), "read");
-  const turns: number[] = [];
+  const ticksMs: number[] = [];
   let isDone = false;
   const compacted = engine.compact().finally(() => {
     isDone = true;
@@ -176,23 +176,25 @@ async function longestTurns(dir: string): Promise<string> {
     await engine.get(key);
     await engine.put(key, value);
     const now = systemClock.now();
-    turns.push((now - last) / 1e6);
+    ticksMs.push((now - last) / 1e6);
     last = now;
   }
   await compacted;
   probe.closeSync();
   await engine.close();
-  turns.sort((left, right) => right - left);
-  const p999 = turns[Math.floor(turns.length / 1000)]!;
-  const longest = turns.slice(0, 5).map((ms) => ms.toFixed(2));
-  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${turns.length} ticks`;
+  ticksMs.sort((left, right) => right - left);
+  const p999 = ticksMs[Math.floor(ticksMs.length / 1000)]!;
+  const longest = ticksMs.slice(0, 5).map((ms) => ms.toFixed(2));
+  return `${longest.join(", ")} ms; p99.9 ${p999.toFixed(2)} ms of ${ticksMs.length} ticks`;
 }
 
 if (process.env.RINGBENCH_NIGHTLY === "1") {
   describe("writing a snapshot file of a million keys", () => {
     it("prints its longest pauses, for manual review on an idle machine", async () => {
       await inTempDir(async (dir) => {
-        process.stdout.write(`longest ticks during a snapshot: ${await longestTurns(dir)}\n`);
+        process.stdout.write(
+          `longest ticks during a snapshot: ${await measureLongestTicks(dir)}\n`,
+        );
       });
     });
   });
@@ -224,7 +226,12 @@ class GatedFileSystem extends FaultyFileSystem {
  * 1 copies records, and begins with the rename of the manifest that lists the new log. Phase 2
  * updates the index entries, and begins with the rename that lists the snapshot file.
  */
-async function compactAround(phase: 1 | 2, i: number, from: number, until: number): Promise<void> {
+async function compactWithFailingWrite(
+  phase: 1 | 2,
+  i: number,
+  from: number,
+  until: number,
+): Promise<void> {
   await inTempDir(async (dir) => {
     const fileSystem = new GatedFileSystem();
     const settings = { memoryBytes: 64 * 1024, snapshotLogBytes: 2 ** 40 };
@@ -269,13 +276,15 @@ async function compactAround(phase: 1 | 2, i: number, from: number, until: numbe
     await engine.close();
     engine = await open(memoryModule, dir, { settings });
     expect(text(await engine.get(bytes(key(i))))).toBe(wanted);
-    expect((await contents(engine)).size).toBe(20_001);
+    expect((await readContents(engine)).size).toBe(20_001);
     await engine.close();
   });
 }
 
 describe("a write that is rolled back while a snapshot file is written", () => {
-  it("leaves the old value, if records are being copied", () => compactAround(1, 10_000, 10, 55));
+  it("leaves the old value, if records are being copied", () =>
+    compactWithFailingWrite(1, 10_000, 10, 55));
 
-  it("leaves the old value, if the index is being updated", () => compactAround(2, 19_999, 1, 1));
+  it("leaves the old value, if the index is being updated", () =>
+    compactWithFailingWrite(2, 19_999, 1, 1));
 });

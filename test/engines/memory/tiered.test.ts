@@ -12,7 +12,7 @@ import { memoryModule } from "../../../engines/memory/memory.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, inTempDir, open, seeded, text } from "../support/stores.ts";
+import { bytes, createXorshift, inTempDir, open, readContents, text } from "../support/stores.ts";
 import { TINY_SETTINGS, engine as tinyModule } from "./tiny-memory.ts";
 
 const COUNT = 1200;
@@ -23,7 +23,7 @@ async function fill(engine: Engine): Promise<void> {
   for (let i = 0; i < COUNT; i++) await engine.put(bytes(key(i)), bytes(newValue(i)));
 }
 
-const logsOf = (dir: string) => fs.readdirSync(dir).filter((name) => name.endsWith(".log"));
+const listLogs = (dir: string) => fs.readdirSync(dir).filter((name) => name.endsWith(".log"));
 const misses = (engine: Engine) => engine.stats().cacheMisses!;
 const hits = (engine: Engine) => engine.stats().cacheHits!;
 
@@ -32,9 +32,9 @@ describe("a store larger than its memory budget", () => {
     await inTempDir(async (dir) => {
       const engine = await open(tinyModule, dir);
       await fill(engine);
-      const withinBudget = () =>
+      const expectWithinBudget = () =>
         expect(engine.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
-      withinBudget();
+      expectWithinBudget();
       for (let i = 0; i < COUNT; i++)
         expect(text(await engine.get(bytes(key(i))))).toBe(newValue(i));
       expect(hits(engine) + misses(engine)).toBe(COUNT);
@@ -44,12 +44,14 @@ describe("a store larger than its memory budget", () => {
       expect(misses(engine) + hits(engine), "an absent key is neither a hit nor a miss").toBe(
         COUNT,
       );
-      withinBudget();
+      expectWithinBudget();
       await engine.close();
-      const again = await open(tinyModule, dir);
-      expect(again.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
-      expect(await contents(again)).toEqual(new Map(range().map((i) => [key(i), newValue(i)])));
-      await again.close();
+      const reopened = await open(tinyModule, dir);
+      expect(reopened.stats().memoryBytes!.values).toBeLessThanOrEqual(TINY_SETTINGS.memoryBytes);
+      expect(await readContents(reopened)).toEqual(
+        new Map(range().map((i) => [key(i), newValue(i)])),
+      );
+      await reopened.close();
     });
   });
 
@@ -64,7 +66,7 @@ describe("a store larger than its memory budget", () => {
       }
       const before = misses(engine);
       const { values } = engine.stats().memoryBytes!;
-      expect((await contents(engine)).size).toBe(COUNT);
+      expect((await readContents(engine)).size).toBe(COUNT);
       expect(engine.stats().bytesRead!.scan).toBeGreaterThan(100_000);
       expect(misses(engine), "a scan must not count as a miss").toBe(before);
       expect(engine.stats().memoryBytes!.values).toBe(values);
@@ -75,20 +77,20 @@ describe("a store larger than its memory budget", () => {
   });
 
   it("has the same hits and misses with and without interleaved scans", async () => {
-    const outcome = (withScans: boolean) =>
+    const countHitsAndMisses = (withScans: boolean) =>
       inTempDir(async (dir) => {
         const engine = await open(tinyModule, dir);
-        const random = seeded(11);
+        const random = createXorshift(11);
         await fill(engine);
         for (let i = 0; i < 4000; i++) {
           await engine.get(bytes(key(random(random(COUNT) + 1))));
-          if (withScans && i % 250 === 0) await contents(engine);
+          if (withScans && i % 250 === 0) await readContents(engine);
         }
         const counts = [hits(engine), misses(engine)];
         await engine.close();
         return counts;
       });
-    expect(await outcome(true)).toEqual(await outcome(false));
+    expect(await countHitsAndMisses(true)).toEqual(await countHitsAndMisses(false));
   });
 
   it("reports the file and offset of a corrupted value that is not in memory", async () => {
@@ -96,7 +98,7 @@ describe("a store larger than its memory budget", () => {
       const settings = { ...TINY_SETTINGS, fileSizeBytes: 2 ** 20, snapshotLogBytes: 2 ** 20 };
       const engine = await open(memoryModule, dir, { settings });
       await fill(engine);
-      const [name] = logsOf(dir);
+      const [name] = listLogs(dir);
       const content = fs.readFileSync(path.join(dir, name!));
       const at = content.indexOf(`0:${"v".repeat(200)}`);
       content[at + 50]! ^= 4;
@@ -122,13 +124,13 @@ describe("a store larger than its memory budget", () => {
       const fileSystem = new FaultyFileSystem();
       const engine = await open(tinyModule, dir, { fileSystem });
       await engine.put(bytes("key"), bytes("old"));
-      const refused = [
+      const failingWrites = [
         () => engine.put(bytes("key"), bytes("new")),
         () => engine.delete(bytes("key")),
         () => engine.put(bytes("other"), bytes("new")),
         () => engine.batch(new WriteBatch().put(bytes("key"), bytes("new")).delete(bytes("key"))),
       ];
-      for (const write of refused) {
+      for (const write of failingWrites) {
         fileSystem.failNext("write", "ENOSPC");
         expect(write).toThrow(/ENOSPC/);
         expect(text(await engine.get(bytes("key")))).toBe("old");
@@ -150,12 +152,12 @@ describe("a store larger than its memory budget", () => {
       const engine = await open(tinyModule, dir);
       for (const name of pair) await engine.put(bytes(name), bytes(`of ${name}`));
       for (const name of pair) expect(text(await engine.get(bytes(name)))).toBe(`of ${name}`);
-      expect([...(await contents(engine)).values()]).toEqual(
+      expect([...(await readContents(engine)).values()]).toEqual(
         pair.map((name) => `of ${name}`).sort(),
       );
       await engine.delete(bytes(pair[0]));
       expect(await engine.get(bytes(pair[0]))).toBeUndefined();
-      expect([...(await contents(engine)).keys()]).toEqual([pair[1]]);
+      expect([...(await readContents(engine)).keys()]).toEqual([pair[1]]);
       await engine.close();
     });
   });
@@ -197,7 +199,7 @@ describe("random operations with a tiny budget", () => {
     [4, "group", "tick"],
   ])("match a Map: seed %i, %s, grouping %s", async (seed, durability, writeGrouping) => {
     await inTempDir(async (dir) => {
-      const random = seeded(seed);
+      const random = createXorshift(seed);
       const options = { durability, writeGrouping };
       let engine = await open(tinyModule, dir, options);
       const model = new Map<string, string>();
@@ -231,7 +233,7 @@ describe("random operations with a tiny budget", () => {
           background = engine.compact();
           if (random(2) === 0) await background;
         } else if (random(20) === 0) {
-          expect(await contents(engine), what).toEqual(model);
+          expect(await readContents(engine), what).toEqual(model);
           snapshot.close();
           if (random(2) === 0) {
             await background;
@@ -248,9 +250,9 @@ describe("random operations with a tiny budget", () => {
       await engine.checkpoint(copy);
       await engine.close();
       for (const folder of [dir, copy]) {
-        const again = await open(tinyModule, folder, options);
-        expect(await contents(again), folder).toEqual(model);
-        await again.close();
+        const reopened = await open(tinyModule, folder, options);
+        expect(await readContents(reopened), folder).toEqual(model);
+        await reopened.close();
       }
     });
   });

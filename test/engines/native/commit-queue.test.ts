@@ -16,7 +16,7 @@ class SlowStore {
   readonly syncs: boolean[] = [];
   readonly #waiting: { resolve: () => void; reject: (error: Error) => void }[] = [];
 
-  get underWay(): number {
+  get pendingCommits(): number {
     return this.#waiting.length;
   }
 
@@ -58,7 +58,7 @@ class SlowStore {
 
 const key = (n: number) => Uint8Array.of(n);
 const VALUE = Uint8Array.of(9);
-const same = (error: unknown) => error as Error;
+const passError = (error: unknown) => error as Error;
 
 /** Runs pending microtasks. */
 async function settle(): Promise<void> {
@@ -67,7 +67,11 @@ async function settle(): Promise<void> {
 
 test("single commits: each call is one commit, run one at a time in call order", async () => {
   const store = new SlowStore();
-  const queue: CommitQueue = new SingleCommits(store as unknown as ClassicLevelStore, true, same);
+  const queue: CommitQueue = new SingleCommits(
+    store as unknown as ClassicLevelStore,
+    true,
+    passError,
+  );
   const done = [
     queue.put(key(1), VALUE),
     queue.delete(key(2)),
@@ -76,7 +80,7 @@ test("single commits: each call is one commit, run one at a time in call order",
   ];
   for (let i = 1; i <= 4; i++) {
     await settle();
-    expect(store.underWay).toBe(1);
+    expect(store.pendingCommits).toBe(1);
     expect(store.commits.length).toBe(i);
     store.finish();
   }
@@ -87,7 +91,7 @@ test("single commits: each call is one commit, run one at a time in call order",
 
 test("single commits: a failure rejects only its own write, and the next one runs", async () => {
   const store = new SlowStore();
-  const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new SingleCommits(store as unknown as ClassicLevelStore, false, passError);
   const first = queue.put(key(1), VALUE);
   const second = queue.put(key(2), VALUE);
   first.catch(() => {});
@@ -102,7 +106,7 @@ test("single commits: a failure rejects only its own write, and the next one run
 
 test("grouped commits: writes of one tick share a commit; later ones share the next", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, true, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, true, passError);
   const first = queue.put(key(1), VALUE);
   expect(queue.delete(key(2))).toBe(first);
   expect(store.commits).toEqual([]);
@@ -111,7 +115,7 @@ test("grouped commits: writes of one tick share a commit; later ones share the n
   const second = queue.put(key(3), VALUE);
   const batch = queue.batch(new WriteBatch().put(key(4), VALUE));
   await settle();
-  expect(store.underWay).toBe(1);
+  expect(store.pendingCommits).toBe(1);
   store.finish();
   await first;
   await settle();
@@ -125,7 +129,7 @@ test("grouped commits: writes of one tick share a commit; later ones share the n
 
 test("grouped commits: writers resumed by one commit share the next commit", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, passError);
   const client = async (n: number) => {
     for (let i = 0; i < 3; i++) await queue.put(key(n), VALUE);
   };
@@ -140,7 +144,7 @@ test("grouped commits: writers resumed by one commit share the next commit", asy
 
 test("grouped commits: settled() waits for both queued and running commits", async () => {
   const store = new SlowStore();
-  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, same);
+  const queue = new GroupedCommits(store as unknown as ClassicLevelStore, false, passError);
   queue.put(key(1), VALUE).catch(() => {});
   await settle();
   queue.put(key(2), VALUE).catch(() => {});

@@ -25,16 +25,16 @@ async function countSyncs(dir: string, durability: string): Promise<Map<string, 
     ENGINES.map(async (name) => (await loadEngine(name)).version()),
   );
   const names = ENGINES.filter((_, i) => !versions[i]!.endsWith("not installed"));
-  const dataOf = (name: string) => path.join(dir, name);
+  const getDataDir = (name: string) => path.join(dir, name);
   // `ycsb load` runs the engine in the command's own process. The `engines` command suspends and
   // resumes child processes, which sometimes makes strace fail.
   const loads = names.map((name) => [
     ...["ycsb", "load", "--engine", name, "--preset", "workloada", "-p", `recordcount=${PUTS}`],
-    ...["--durability", durability, "--json", "--dir", dataOf(name)],
+    ...["--durability", durability, "--json", "--dir", getDataDir(name)],
   ]);
   const trace = path.join(dir, "trace");
   const calls = ["-f", "--seccomp-bpf", "-y", "-o", trace, "-e", "trace=fsync,fdatasync,msync"];
-  const program = [process.execPath, FILL, ...loads.map((words) => JSON.stringify(words))];
+  const program = [process.execPath, FILL, ...loads.map((args) => JSON.stringify(args))];
   const output = execFileSync("strace", [...calls, ...program], {
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
@@ -50,7 +50,7 @@ async function countSyncs(dir: string, durability: string): Promise<Map<string, 
   // lmdb's meta page is not counted: it is written through a descriptor opened with O_DSYNC.
   const files = [...text.matchAll(/\b(?:fsync|fdatasync)\(\d+<([^>]+)>/g)].map(([, file]) => file!);
   return new Map(
-    names.map((name) => [name, files.filter((file) => file.startsWith(dataOf(name))).length]),
+    names.map((name) => [name, files.filter((file) => file.startsWith(getDataDir(name))).length]),
   );
 }
 
@@ -68,8 +68,8 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("syncs, counted by strace"
           const what = `${engine} at ${level}`;
           if (level !== "os") expect(count, what).toBeGreaterThanOrEqual(PUTS);
           if (level === "group") continue;
-          const due = level === "os" ? 0 : PUTS;
-          expect(count, what).toBeLessThan(due + OTHER_SYNCS_MAX);
+          const expectedSyncs = level === "os" ? 0 : PUTS;
+          expect(count, what).toBeLessThan(expectedSyncs + OTHER_SYNCS_MAX);
         }
       });
     },

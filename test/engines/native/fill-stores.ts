@@ -5,8 +5,8 @@
 import { cli } from "../../bench/cli/run-cli.ts";
 
 const printed: string[] = [];
-for (const words of process.argv.slice(2)) {
-  const { exit, out, err } = await cli(...(JSON.parse(words) as string[]));
+for (const argsJson of process.argv.slice(2)) {
+  const { exit, out, err } = await cli(...(JSON.parse(argsJson) as string[]));
   if (exit !== 0) throw new Error(err);
   printed.push(out);
 }

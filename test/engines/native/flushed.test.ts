@@ -8,7 +8,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { loadEngine, openEngine } from "../../../engines/registry.ts";
 import type { Result } from "../../../reports/model/result.ts";
-import { bytes, contents, inTempDir, text } from "../support/stores.ts";
+import { bytes, inTempDir, readContents, text } from "../support/stores.ts";
 
 const MAIN = path.join(import.meta.dirname, "../../../bench/cli/main.ts");
 
@@ -19,16 +19,19 @@ async function isInstalled(name: string): Promise<boolean> {
   return !(await loadEngine(name)).version().endsWith("not installed");
 }
 
-async function levelsOf(dir: string, scratch: boolean): Promise<(string | undefined)[]> {
+async function collectReportedLevels(
+  dir: string,
+  scratch: boolean,
+): Promise<(string | undefined)[]> {
   const levels: (string | undefined)[] = [];
-  const note = (engine: Engine) => levels.push(engine.stats().durability);
-  for (let life = 0; life < 2; life++) {
+  const recordLevel = (engine: Engine) => levels.push(engine.stats().durability);
+  for (let cycle = 0; cycle < 2; cycle++) {
     const engine = await openEngine("lmdb", { dir, scratch });
-    await engine.put(bytes("k"), bytes(String(life)));
-    note(engine);
+    await engine.put(bytes("k"), bytes(String(cycle)));
+    recordLevel(engine);
     await engine.flush();
-    await engine.put(bytes("k"), bytes(String(life)));
-    note(engine);
+    await engine.put(bytes("k"), bytes(String(cycle)));
+    recordLevel(engine);
     expect(engine.durability).toBe("os");
     await engine.close();
   }
@@ -40,8 +43,13 @@ test("lmdb switches to its `osOnceFlushed` level at the first flush, and reports
   const { osOnceFlushed } = (await loadEngine("lmdb")).supports;
   expect(osOnceFlushed).toBe("group");
   await inTempDir(async (dir) => {
-    expect(await levelsOf(`${dir}/kept`, false)).toEqual([undefined, "group", "group", "group"]);
-    expect(await levelsOf(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
+    expect(await collectReportedLevels(`${dir}/kept`, false)).toEqual([
+      undefined,
+      "group",
+      "group",
+      "group",
+    ]);
+    expect(await collectReportedLevels(`${dir}/scratch`, true)).toEqual(Array(4).fill(undefined));
   });
 });
 
@@ -59,7 +67,7 @@ test.each(["lmdb", "sqlite"])("%s: open readers survive the first flush", async 
     expect((await cursor.next())?.count).toBe(1);
     await cursor.close();
     snapshot.close();
-    expect(await contents(engine)).toEqual(
+    expect(await readContents(engine)).toEqual(
       new Map([
         ["a", "2"],
         ["b", "2"],
@@ -71,8 +79,8 @@ test.each(["lmdb", "sqlite"])("%s: open readers survive the first flush", async 
 
 test("a benchmark that loads, flushes and reopens still measures lmdb at os", async () => {
   if (!(await isInstalled("lmdb"))) return;
-  const what = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
-  const args = [MAIN, "engines", ...what, "--durability", "os", "--json"];
+  const selection = ["--engines", "lmdb", "--benchmarks", "overwrite", "--records", "500"];
+  const args = [MAIN, "engines", ...selection, "--durability", "os", "--json"];
   const output = execFileSync(process.execPath, args, { encoding: "utf8", stdio: "pipe" });
   const { rows } = JSON.parse(output) as Pick<Result, "rows">;
   expect(rows.map(({ durability, stats }) => [durability, stats.durability])).toEqual([
@@ -85,7 +93,7 @@ test("sqlite enables fullfsync, so that syncs reach the disk on macOS too", asyn
   await inTempDir(async (dir) => {
     await (await openEngine("sqlite", { dir, durability: "sync" })).close();
   });
-  const asked = exec.mock.calls.join(";");
-  expect(asked).toMatch(/PRAGMA fullfsync = ON/);
-  expect(asked).toMatch(/PRAGMA checkpoint_fullfsync = ON/);
+  const statements = exec.mock.calls.join(";");
+  expect(statements).toMatch(/PRAGMA fullfsync = ON/);
+  expect(statements).toMatch(/PRAGMA checkpoint_fullfsync = ON/);
 });

@@ -34,7 +34,7 @@ test("lmdb allows 1000 open snapshots and cursors; too many give ENGINE_LIMIT", 
     await engine.put(bytes("key"), bytes("a state of its own"));
     expect(() => level.snapshot()).toThrow(tooMany);
     expect(() => level.iterator()).toThrow(tooMany);
-    for (const one of open) await one.close();
+    for (const reader of open) await reader.close();
     await level.snapshot().close();
     await level.close();
   });

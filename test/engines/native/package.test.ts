@@ -10,7 +10,10 @@ import {
 import { ROCKSDB_PLATFORMS } from "../../../engines/native/rocksdb.ts";
 import { ROCKSDB_PACKAGE } from "../../skips/skips.ts";
 
-async function refusal(packageName: string, load: () => Promise<unknown>): Promise<EngineError> {
+async function catchLoadError(
+  packageName: string,
+  load: () => Promise<unknown>,
+): Promise<EngineError> {
   try {
     await loadPackage("some", packageName, load);
   } catch (error) {
@@ -24,7 +27,7 @@ test("a missing package gives a one-line error with the install command", async 
   const missing = Object.assign(new Error("Cannot find package 'no-such-store'\nimported from x"), {
     code: "ERR_MODULE_NOT_FOUND",
   });
-  const error = await refusal("no-such-store", () => Promise.reject(missing));
+  const error = await catchLoadError("no-such-store", () => Promise.reject(missing));
   expect(error.code).toBe("ENGINE_UNAVAILABLE");
   expect(error.message).toBe(
     "engine some requires the package no-such-store: npm install no-such-store",
@@ -33,7 +36,7 @@ test("a missing package gives a one-line error with the install command", async 
 
 test("a package that fails to load gives a one-line error with the reason", async () => {
   const broken = new Error("No native build was found\nloaded from: y");
-  const error = await refusal("vitest", () => Promise.reject(broken));
+  const error = await catchLoadError("vitest", () => Promise.reject(broken));
   expect(error.code).toBe("ENGINE_UNAVAILABLE");
   expect(error.message).toContain("cannot load the package vitest: No native build was found");
   expect(error.message).not.toContain("\n");

@@ -4,7 +4,7 @@ import { readMany } from "../../../engines/native/rocksdb.ts";
 /**
  * Creates a fake store that, like the package, returns null for keys beyond `highWaterMarkBytes`.
  */
-function storeOf(records: ReadonlyMap<string, Uint8Array>, highWaterMarkBytes: number) {
+function createFakeStore(records: ReadonlyMap<string, Uint8Array>, highWaterMarkBytes: number) {
   const reads: number[] = [];
   const _getManySync = (keys: readonly Uint8Array[]) => {
     reads.push(keys.length);
@@ -25,11 +25,11 @@ test("rocksdb's getMany reads again when the values exceed the size of one respo
   const records = new Map(keys.filter((_, i) => i !== 5).map((key) => [String(key), value]));
   const all = keys.map((key) => records.get(String(key)));
 
-  const small = storeOf(records, 250);
+  const small = createFakeStore(records, 250);
   expect(readMany(small, keys)).toEqual(all);
   expect(small.reads).toEqual([10, 7, 3]);
 
-  const large = storeOf(records, 1000);
+  const large = createFakeStore(records, 1000);
   expect(readMany(large, keys)).toEqual(all);
   expect(large.reads).toEqual([10]);
 });

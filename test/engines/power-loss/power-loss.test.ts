@@ -20,9 +20,9 @@ import { loadEngine } from "../../../engines/registry.ts";
 import { Random } from "../../../workloads/random.ts";
 import { hasProgram } from "../../skips/skips.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { inTempDir, isOwn, OWN_ENGINES, smallFiles } from "../support/stores.ts";
-import type { JudgeTask } from "./judge.ts";
-import { judgeStore } from "./judge-store.ts";
+import { getSmallFileSettings, inTempDir, isOwnEngine, OWN_ENGINES } from "../support/stores.ts";
+import { checkCrashedStore } from "./check-crashed-store.ts";
+import type { CheckerTask } from "./checker.ts";
 import type { WriterTask } from "./writer.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
@@ -32,34 +32,44 @@ const TRACE_BYTES_MAX = 1024 * 1024 * 1024;
 interface Case {
   readonly engine: string;
   readonly durability: Durability;
-  readonly lives: readonly number[];
+  readonly operationsPerCycle: readonly number[];
   readonly settings?: EngineOptions["settings"];
   readonly mayHaveHoles?: boolean;
 }
 
 /** Operations per open-close cycle. sqlite needs a thousand writes to wrap around its log. */
-const LIVES = [300, 1300];
+const OPERATIONS_PER_CYCLE = [300, 1300];
 
-const OWN: readonly Case[] = OWN_ENGINES.flatMap((module) =>
+const BUILT_IN_CASES: readonly Case[] = OWN_ENGINES.flatMap((module) =>
   (["memory", "os"] as const).map((durability) => ({
     engine: module.name,
     durability,
-    settings: smallFiles(module),
-    lives: isNightly ? [400, 600] : [200, 300],
+    settings: getSmallFileSettings(module),
+    operationsPerCycle: isNightly ? [400, 600] : [200, 300],
   })),
 );
 
 const CASES: readonly Case[] = [
-  ...OWN,
-  { engine: "sqlite", durability: "os", lives: LIVES },
-  { engine: "sqlite", durability: "group", lives: [100, 100] },
-  { engine: "lmdb", durability: "os", lives: isNightly ? [200, 300] : [100, 100] },
-  { engine: "lmdb", durability: "group", lives: [100, 100] },
-  { engine: "leveldb", durability: "os", lives: LIVES, mayHaveHoles: true },
-  { engine: "rocksdb", durability: "os", lives: LIVES, mayHaveHoles: true },
+  ...BUILT_IN_CASES,
+  { engine: "sqlite", durability: "os", operationsPerCycle: OPERATIONS_PER_CYCLE },
+  { engine: "sqlite", durability: "group", operationsPerCycle: [100, 100] },
+  { engine: "lmdb", durability: "os", operationsPerCycle: isNightly ? [200, 300] : [100, 100] },
+  { engine: "lmdb", durability: "group", operationsPerCycle: [100, 100] },
+  {
+    engine: "leveldb",
+    durability: "os",
+    operationsPerCycle: OPERATIONS_PER_CYCLE,
+    mayHaveHoles: true,
+  },
+  {
+    engine: "rocksdb",
+    durability: "os",
+    operationsPerCycle: OPERATIONS_PER_CYCLE,
+    mayHaveHoles: true,
+  },
 ];
 
-function program(name: string): string {
+function getProgramPath(name: string): string {
   return path.join(import.meta.dirname, name);
 }
 
@@ -73,25 +83,27 @@ function run(command: string, args: readonly string[]): string {
  * startup is slow.
  */
 function record(root: string, cases: readonly Case[]): Map<Case, DiskEvent[]> {
-  const tasks = cases.map(({ engine, durability, lives, settings = {} }, i): WriterTask => {
-    const dir = path.join(root, String(i));
-    fs.mkdirSync(dir);
-    const options = { durability, cacheBytes: 1024 * 1024, settings };
-    return { engine, dir, options, lives, flushEvery: 50 };
-  });
+  const tasks = cases.map(
+    ({ engine, durability, operationsPerCycle, settings = {} }, i): WriterTask => {
+      const dir = path.join(root, String(i));
+      fs.mkdirSync(dir);
+      const options = { durability, cacheBytes: 1024 * 1024, settings };
+      return { engine, dir, options, operationsPerCycle, flushEvery: 50 };
+    },
+  );
   const trace = path.join(root, "trace");
   // strace cannot see writes to mapped memory, so disable them.
   const isMapped = process.allowedNodeEnvironmentFlags.has("--no-experimental-ffi");
   const flags = isMapped ? ["--no-experimental-ffi"] : [];
-  const writer = [process.execPath, ...flags, program("./writer.ts"), JSON.stringify(tasks)];
+  const writer = [process.execPath, ...flags, getProgramPath("./writer.ts"), JSON.stringify(tasks)];
   expect(run("strace", [...buildStraceArgs(trace), ...writer])).toBe("");
   expect(fs.statSync(trace).size).toBeLessThan(TRACE_BYTES_MAX);
   const events = readTrace(fs.readFileSync(trace), root);
-  return new Map(cases.map((one, i) => [one, eventsIn(String(i), events)]));
+  return new Map(cases.map((testCase, i) => [testCase, filterEventsByFolder(String(i), events)]));
 }
 
 /** Returns the events inside `folder`, with paths relative to it. */
-function eventsIn(folder: string, events: readonly DiskEvent[]): DiskEvent[] {
+function filterEventsByFolder(folder: string, events: readonly DiskEvent[]): DiskEvent[] {
   const inFolder = (file: string) => path.relative(folder, file);
   return events
     .filter(({ file }) => !inFolder(file).startsWith(".."))
@@ -107,7 +119,7 @@ function eventsIn(folder: string, events: readonly DiskEvent[]): DiskEvent[] {
  * open if their manifest has a torn end or names a file that does not exist yet. This test checks
  * flushes, so it keeps the manifest as of its last sync.
  */
-function withSyncedLists(events: readonly DiskEvent[]): DiskEvent[] {
+function dropUnsyncedManifestWrites(events: readonly DiskEvent[]): DiskEvent[] {
   return events.filter(({ kind, file }, i) => {
     if (kind !== "write" || !/MANIFEST-\d+$/.test(file)) return true;
     return events.slice(i).some((later) => later.kind === "sync-end" && later.file === file);
@@ -124,47 +136,55 @@ interface Loss {
  * Picks power losses: half right after data became durable, half anywhere after the first such
  * point.
  */
-function drawLosses(dir: string, events: readonly DiskEvent[], one: Case): Loss[] {
-  const notes = events.flatMap((event, i) =>
+function drawLosses(dir: string, events: readonly DiskEvent[], testCase: Case): Loss[] {
+  const durablePoints = events.flatMap((event, i) =>
     event.kind === "write" && event.file === "DURABLE"
       ? [{ end: i + 1, operation: Number(new TextDecoder().decode(event.bytes)) }]
       : [],
   );
-  const first = notes[0]!.end;
+  const first = durablePoints[0]!.end;
   return Array.from({ length: LOSSES }, (_, seed) => {
     const random = new Random(seed);
     const anywhere = first + random.nextBelow(events.length - first + 1);
-    const end = seed % 2 === 0 ? notes[random.nextBelow(notes.length)]!.end : anywhere;
-    const acknowledged = notes.findLast((note) => note.end <= end)!.operation;
-    const left = path.join(dir, `loss-${seed}`);
-    const files = computeFilesAfterPowerLoss(withSyncedLists(events.slice(0, end)), random);
+    const end =
+      seed % 2 === 0 ? durablePoints[random.nextBelow(durablePoints.length)]!.end : anywhere;
+    const acknowledged = durablePoints.findLast((point) => point.end <= end)!.operation;
+    const lossDir = path.join(dir, `loss-${seed}`);
+    const files = computeFilesAfterPowerLoss(
+      dropUnsyncedManifestWrites(events.slice(0, end)),
+      random,
+    );
     const store = {
-      dir: path.join(left, "store"),
+      dir: path.join(lossDir, "store"),
       acknowledged,
       mayLoseAcknowledged: false,
-      overrides: { durability: one.durability },
-      mayHaveHoles: one.mayHaveHoles ?? false,
+      overrides: { durability: testCase.durability },
+      mayHaveHoles: testCase.mayHaveHoles ?? false,
       at: `seed ${seed}, power lost after ${end} of ${events.length} events`,
     };
-    return { store, files: new Map([...files].map(([name, it]) => [path.join(left, name), it])) };
+    return {
+      store,
+      files: new Map([...files].map(([name, content]) => [path.join(lossDir, name), content])),
+    };
   });
 }
 
-async function judgeInMemory(module: EngineModule, losses: readonly Loss[]): Promise<string> {
-  let said = "";
+async function checkInMemory(module: EngineModule, losses: readonly Loss[]): Promise<string> {
+  let report = "";
   for (const { store, files } of losses) {
-    said += `${store.at}: ${await judgeStore(module, new MemoryFileSystem(files), store)}\n`;
+    report +=
+      `${store.at}: ` + `${await checkCrashedStore(module, new MemoryFileSystem(files), store)}\n`;
   }
-  return said;
+  return report;
 }
 
-function judgeOnDisk(engine: string, losses: readonly Loss[]): string {
+function checkOnDisk(engine: string, losses: readonly Loss[]): string {
   for (const [file, bytes] of losses.flatMap(({ files }) => [...files])) {
     fs.mkdirSync(path.dirname(file), { recursive: true });
     fs.writeFileSync(file, bytes);
   }
-  const task: JudgeTask = { engine, stores: losses.map(({ store }) => store) };
-  return run(process.execPath, [program("./judge.ts"), JSON.stringify(task)]);
+  const task: CheckerTask = { engine, stores: losses.map(({ store }) => store) };
+  return run(process.execPath, [getProgramPath("./checker.ts"), JSON.stringify(task)]);
 }
 
 describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated from strace", () => {
@@ -182,16 +202,16 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated f
 
   it.each(CASES)(
     "keeps what $engine made durable at $durability, if the engine is installed",
-    async (one) => {
-      const events = recorded.get(one);
+    async (testCase) => {
+      const events = recorded.get(testCase);
       if (events === undefined) return;
-      const module = await loadEngine(one.engine);
+      const module = await loadEngine(testCase.engine);
       await inTempDir(async (dir) => {
-        const losses = drawLosses(dir, events, one);
-        const said = isOwn(module)
-          ? await judgeInMemory(module, losses)
-          : judgeOnDisk(one.engine, losses);
-        expect(said).toBe(losses.map(({ store }) => `${store.at}: intact\n`).join(""));
+        const losses = drawLosses(dir, events, testCase);
+        const report = isOwnEngine(module)
+          ? await checkInMemory(module, losses)
+          : checkOnDisk(testCase.engine, losses);
+        expect(report).toBe(losses.map(({ store }) => `${store.at}: intact\n`).join(""));
       });
     },
   );

@@ -17,7 +17,7 @@ const synced = (file: string, sync: number): DiskEvent[] => [
 const FOLDER = "";
 
 /** Simulates many power losses, and returns the distinct contents that each file was left with. */
-function seen(events: readonly DiskEvent[]): Record<string, string[]> {
+function collectOutcomes(events: readonly DiskEvent[]): Record<string, string[]> {
   const found: Record<string, Set<string>> = {};
   const names = new Set(events.map((event) => event.file));
   for (let seed = 0; seed < 300; seed++) {
@@ -33,8 +33,8 @@ function seen(events: readonly DiskEvent[]): Record<string, string[]> {
 
 test("synced data survives, and unsynced data may or may not", () => {
   const events = [open("a"), write("a", "old"), ...synced("a", 1), write("a", "new")];
-  expect(seen(events)).toEqual({ a: ["absent", "new", "old"] });
-  const { a, b } = seen([...events, ...synced(FOLDER, 2), open("b")]);
+  expect(collectOutcomes(events)).toEqual({ a: ["absent", "new", "old"] });
+  const { a, b } = collectOutcomes([...events, ...synced(FOLDER, 2), open("b")]);
   expect({ a, b }).toEqual({ a: ["new", "old"], b: ["", "absent"] });
 });
 
@@ -44,8 +44,8 @@ test("directory changes survive in order, and a folder sync makes them durable",
     { kind: "rename", file: "a", to: "b" },
     { kind: "remove", file: "c" },
   ];
-  const left = (seed: number) =>
+  const listSurvivors = (seed: number) =>
     [...computeFilesAfterPowerLoss(changes, new Random(seed)).keys()].sort().join();
-  const all = new Set(Array.from({ length: 100 }, (_, seed) => left(seed)));
+  const all = new Set(Array.from({ length: 100 }, (_, seed) => listSurvivors(seed)));
   expect([...all].sort()).toEqual(["a,c", "b", "b,c"]);
 });

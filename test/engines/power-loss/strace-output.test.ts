@@ -26,11 +26,11 @@ const WRITES = [
 ];
 
 test("tracks file positions across writes, and matches calls by thread", () => {
-  const told = read(...WRITES).map((event) => {
+  const events = read(...WRITES).map((event) => {
     const at = event.kind === "write" ? [event.position, Buffer.from(event.bytes).toString()] : [];
     return [event.kind, ...at];
   });
-  expect(told).toEqual([
+  expect(events).toEqual([
     ["open"],
     ["write", 0, "one"],
     ["sync-begin"],
@@ -96,7 +96,7 @@ function check(event: DiskEvent, begun: Set<number>): void {
 }
 
 test("fuzzing: any input yields valid events or is rejected", () => {
-  const others = [
+  const otherCalls = [
     open(4, "log", "O_WRONLY|O_CREAT|O_TRUNC|O_APPEND|O_DSYNC"),
     `7 write(${file(4, "log")}, "${hex("x")}", 1) = 1`,
     `7 lseek(${file(4, "log")}, 7, SEEK_SET) = 7`,
@@ -110,9 +110,9 @@ test("fuzzing: any input yields valid events or is rejected", () => {
     `7 unlinkat(AT_FDCWD<${hex("/")}>, ${quoted("b")}, 0) = 0`,
   ];
   fuzz({
-    samples: [WRITES, others].map((lines) => Buffer.from(lines.join("\n"))),
-    refusals: ["ENGINE_UNSUPPORTED", "ENGINE_CORRUPTION"],
-    takes(input) {
+    samples: [WRITES, otherCalls].map((lines) => Buffer.from(lines.join("\n"))),
+    rejectionCodes: ["ENGINE_UNSUPPORTED", "ENGINE_CORRUPTION"],
+    accepts(input) {
       const begun = new Set<number>();
       for (const event of readTrace(input, "/room")) check(event, begun);
       return true;

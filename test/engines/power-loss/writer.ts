@@ -14,7 +14,7 @@ export interface WriterTask {
   readonly dir: string;
   readonly options: Pick<EngineOptions, "durability" | "cacheBytes" | "settings">;
   /** The number of operations in each open-close cycle of the store. */
-  readonly lives: readonly number[];
+  readonly operationsPerCycle: readonly number[];
   /**
    * Below durability `group`, the number of operations between flushes in the first half of each
    * cycle.
@@ -22,23 +22,29 @@ export interface WriterTask {
   readonly flushEvery: number;
 }
 
-async function write({ engine: name, dir, options, lives, flushEvery }: WriterTask): Promise<void> {
-  const notes = fs.openSync(path.join(dir, "DURABLE"), "w");
-  const note = (operation: number) => fs.writeSync(notes, `${operation}\n`);
+async function write({
+  engine: name,
+  dir,
+  options,
+  operationsPerCycle,
+  flushEvery,
+}: WriterTask): Promise<void> {
+  const durableFile = fs.openSync(path.join(dir, "DURABLE"), "w");
+  const markDurable = (operation: number) => fs.writeSync(durableFile, `${operation}\n`);
   const isSynced = ["group", "sync"].includes(options.durability);
   let next = 0;
-  for (const operations of lives) {
+  for (const operations of operationsPerCycle) {
     const engine = await openEngine(name, { dir: path.join(dir, "store"), ...options });
     for (let i = 1; i <= operations; i++) {
       await applyToEngine(engine, next++);
-      if (isSynced) note(next - 1);
+      if (isSynced) markDurable(next - 1);
       else if (i % flushEvery === 0 && i * 2 <= operations) {
         await engine.flush();
-        note(next - 1);
+        markDurable(next - 1);
       }
     }
     await engine.close();
-    note(next - 1);
+    markDurable(next - 1);
   }
 }
 

@@ -5,11 +5,11 @@ import { expect, test } from "vitest";
 import { WriteBatch } from "../../../engines/batch.ts";
 import type { Batch } from "../../../engines/engine.ts";
 import { hashKey, recordBytes } from "../../../engines/storage/record.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
 type Operation = readonly [key: Buffer, value: Buffer | undefined];
 
-function operationsOf(batch: Batch): Operation[] {
+function listOperations(batch: Batch): Operation[] {
   const found: Operation[] = [];
   batch.forEach((key, value) => {
     found.push([Buffer.from(key), value === undefined ? undefined : Buffer.from(value)]);
@@ -18,7 +18,7 @@ function operationsOf(batch: Batch): Operation[] {
 }
 
 test("a batch returns its operations in order and by index, also after copying", () => {
-  const below = seeded(3);
+  const below = createXorshift(3);
   const random = (length: number) => Buffer.from(Array.from({ length }, () => below(256)));
   const batch = new WriteBatch();
   for (let round = 0; round < 50; round++) {
@@ -40,16 +40,16 @@ test("a batch returns its operations in order and by index, also after copying",
       WriteBatch.unpack(structuredClone(batch.pack())),
       WriteBatch.of(foreign),
     ];
-    for (const each of copies) {
-      expect(operationsOf(each)).toEqual(operations);
-      expect([each.byteLength, each.recordBytes()]).toEqual([byteLength, logged]);
+    for (const copy of copies) {
+      expect(listOperations(copy)).toEqual(operations);
+      expect([copy.byteLength, copy.recordBytes()]).toEqual([byteLength, logged]);
       for (const [i, [key, value]] of operations.entries()) {
-        const start = each.keyStart(i);
-        const end = start + each.keyLength(i) + each.valueLength(i);
-        const packed = Buffer.from(each.buffer.bytes.subarray(start, end));
+        const start = copy.keyStart(i);
+        const end = start + copy.keyLength(i) + copy.valueLength(i);
+        const packed = Buffer.from(copy.buffer.bytes.subarray(start, end));
         expect(packed).toEqual(Buffer.concat([key, value ?? Buffer.alloc(0)]));
-        expect([start % 4, each.isDelete(i)]).toEqual([0, value === undefined]);
-        expect(each.keyHash(i)).toBe(hashKey(key));
+        expect([start % 4, copy.isDelete(i)]).toEqual([0, value === undefined]);
+        expect(copy.keyHash(i)).toBe(hashKey(key));
       }
     }
   }

@@ -16,18 +16,18 @@ test.each([1, 2, 3, 4, 5, 7, 8, 33, 190, 1501])(
     const seed = random.nextInt32();
     const checksum = checksumWords(words, 1, count, seed);
     const bytes = new Uint8Array(words.buffer);
-    let byChance = 0;
+    let falsePositives = 0;
     for (let at = 4; at < bytes.length; at++) {
       const change = 1 + random.nextBelow(255);
       bytes[at]! ^= change;
       expect(isOneByteOff(words, 1, count, seed, checksum), `byte ${at}`).toBe(true);
       const other = 4 + ((at - 4 + 1 + random.nextBelow(bytes.length - 5)) % (bytes.length - 4));
       bytes[other]! ^= change;
-      if (isOneByteOff(words, 1, count, seed, checksum)) byChance++;
+      if (isOneByteOff(words, 1, count, seed, checksum)) falsePositives++;
       bytes[other]! ^= change;
       bytes[at]! ^= change;
     }
-    expect(byChance).toBeLessThan(1 + bytes.length / 1000);
+    expect(falsePositives).toBeLessThan(1 + bytes.length / 1000);
     for (const bit of [0, 9, 31]) {
       expect(isOneByteOff(words, 1, count, seed, (checksum ^ (1 << bit)) >>> 0)).toBe(true);
     }

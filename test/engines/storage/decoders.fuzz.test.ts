@@ -33,7 +33,7 @@ function withFile(file: string, content: Uint8Array): MemoryFileSystem {
 }
 
 /** Creates a log with records of each kind and of several lengths, including a batch of three. */
-function logOf(durability: Durability): Uint8Array {
+function createLog(durability: Durability): Uint8Array {
   const fileSystem = new MemoryFileSystem();
   fileSystem.makeDirSync(DIR);
   const file = createLogFile(fileSystem, LOG, FILE_ID, durability);
@@ -74,9 +74,9 @@ test.each<Durability>(["os", "sync"])(
   "a damaged log at %s yields no wrong record",
   (durability) => {
     fuzz({
-      samples: [logOf(durability)],
-      refusals: ["ENGINE_CORRUPTION"],
-      takes(input, sample) {
+      samples: [createLog(durability)],
+      rejectionCodes: ["ENGINE_CORRUPTION"],
+      accepts(input, sample) {
         const file = withFile(LOG, input).openSync(LOG, "read");
         // The last log may have a torn end, which is truncated. Any other log is either intact or
         // corrupt.
@@ -100,8 +100,8 @@ test("a damaged manifest is rejected or decodes unchanged", () => {
   const file = path.join(DIR, MANIFEST_NAME);
   fuzz({
     samples: [fileSystem.readFileSync(file)],
-    refusals: ["ENGINE_CORRUPTION"],
-    takes(input) {
+    rejectionCodes: ["ENGINE_CORRUPTION"],
+    accepts(input) {
       assert.deepStrictEqual(readManifest(withFile(file, input), DIR), entries);
       return true;
     },
@@ -114,8 +114,8 @@ test("a damaged marker file is rejected or decodes unchanged", () => {
   claimFolder(fileSystem, DIR, identity, false).release();
   fuzz({
     samples: [fileSystem.readFileSync(path.join(DIR, MARKER_NAME))],
-    refusals: [],
-    takes(input) {
+    rejectionCodes: [],
+    accepts(input) {
       const found = readIdentity(input);
       // A marker file from an old release has no checksum, so it may decode to any name.
       const isChecked = Buffer.from(input).includes("\nchecksum ");

@@ -6,7 +6,7 @@ const SECTOR_BYTES = 512;
 
 interface ModelFile {
   /** The durable contents, followed by the contents at the start of each unfinished sync. */
-  readonly begun: Uint8Array[];
+  readonly syncStates: Uint8Array[];
   now: Uint8Array;
 }
 
@@ -18,13 +18,13 @@ interface Change {
   readonly file: ModelFile;
 }
 
-const NOTHING = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 
 export class DiskModel {
   #live: Names = new Map();
   #durable: Names = new Map();
   #pending: Change[] = [];
-  #freed: Uint8Array = NOTHING;
+  #freed: Uint8Array = EMPTY;
 
   names(): string[] {
     return [...this.#live.keys()].sort();
@@ -35,7 +35,7 @@ export class DiskModel {
   }
 
   create(name: string): void {
-    this.#change({ to: name, file: { begun: [NOTHING], now: NOTHING } });
+    this.#change({ to: name, file: { syncStates: [EMPTY], now: EMPTY } });
   }
 
   rename(from: string, to: string): void {
@@ -65,10 +65,10 @@ export class DiskModel {
   beginSync(name: string): () => void {
     const file = this.#live.get(name)!;
     const state = file.now.slice();
-    file.begun.push(state);
+    file.syncStates.push(state);
     return () => {
-      const at = file.begun.indexOf(state);
-      if (at > 0) file.begun.splice(0, at);
+      const at = file.syncStates.indexOf(state);
+      if (at > 0) file.syncStates.splice(0, at);
     };
   }
 
@@ -81,10 +81,10 @@ export class DiskModel {
    * Returns why a power loss cannot have left these files, or undefined if it can. With `isHarsh`,
    * all unsynced changes must have been lost.
    */
-  judge(left: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
+  checkSurvivors(survivors: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
     const problems: string[] = [];
     for (const names of isHarsh ? [this.#durable] : this.#possibleNames()) {
-      const problem = this.#judgeNames(names, left, isHarsh);
+      const problem = this.#checkAgainstNames(names, survivors, isHarsh);
       if (problem === undefined) return undefined;
       problems.push(problem);
     }
@@ -92,9 +92,10 @@ export class DiskModel {
   }
 
   /** Resets the model to a disk that durably holds exactly these files. */
-  adopt(left: ReadonlyMap<string, Uint8Array>): void {
+  adopt(survivors: ReadonlyMap<string, Uint8Array>): void {
     this.#durable = new Map();
-    for (const [name, bytes] of left) this.#durable.set(name, { begun: [bytes], now: bytes });
+    for (const [name, bytes] of survivors)
+      this.#durable.set(name, { syncStates: [bytes], now: bytes });
     this.#live = new Map(this.#durable);
     this.#pending = [];
   }
@@ -126,24 +127,24 @@ export class DiskModel {
     return possible;
   }
 
-  #judgeNames(
+  #checkAgainstNames(
     names: Names,
-    left: ReadonlyMap<string, Uint8Array>,
+    survivors: ReadonlyMap<string, Uint8Array>,
     isHarsh: boolean,
   ): string | undefined {
     const expected = [...names.keys()].sort().join(" ");
-    const found = [...left.keys()].sort().join(" ");
+    const found = [...survivors.keys()].sort().join(" ");
     if (expected !== found) return `the file names are ${found}, expected ${expected}`;
     for (const [name, file] of names) {
-      const bytes = left.get(name)!;
-      const isRight = isHarsh ? isEqual(bytes, file.begun[0]!) : this.#isPossible(file, bytes);
+      const bytes = survivors.get(name)!;
+      const isRight = isHarsh ? isEqual(bytes, file.syncStates[0]!) : this.#isPossible(file, bytes);
       if (!isRight) return `${name} has impossible contents (${bytes.length} bytes)`;
     }
     return undefined;
   }
 
-  #isPossible({ begun, now }: ModelFile, bytes: Uint8Array): boolean {
-    const states = [...begun, now];
+  #isPossible({ syncStates, now }: ModelFile, bytes: Uint8Array): boolean {
+    const states = [...syncStates, now];
     const [durable] = states;
     // The size is either one that the file has had, or the end of a surviving appended sector.
     const isSize = states.some((state) => state.length === bytes.length);
@@ -152,7 +153,7 @@ export class DiskModel {
     for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
       const end = Math.min(at + SECTOR_BYTES, bytes.length);
       const allowed = at >= durable!.length ? [...states, this.#freed] : states;
-      if (!allowed.some((state) => isEqual(bytes.subarray(at, end), padded(state, at, end)))) {
+      if (!allowed.some((state) => isEqual(bytes.subarray(at, end), slicePadded(state, at, end)))) {
         return false;
       }
     }
@@ -165,7 +166,7 @@ function apply(names: Names, { from, to, file }: Change): void {
   if (to !== undefined) names.set(to, file);
 }
 
-function padded(bytes: Uint8Array, start: number, end: number): Uint8Array {
+function slicePadded(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const part = new Uint8Array(end - start);
   part.set(bytes.subarray(start, end));
   return part;

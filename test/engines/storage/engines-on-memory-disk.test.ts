@@ -8,57 +8,66 @@ import type { Durability } from "../../../engines/engine.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
-import { replaced } from "../support/replaced.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles } from "../support/stores.ts";
+import { overrideMembers } from "../support/override-members.ts";
+import { bytes, getSmallFileSettings, OWN_ENGINES, open, readContents } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { type LivesOptions, StoreLives, type Tally } from "./store-lives.ts";
+import {
+  type CrashCycleCounts,
+  type StoreCrashCycleOptions,
+  StoreCrashCycles,
+} from "./store-crash-cycles.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 2000 : 6;
 const SEEDS_TO_CATCH = 30;
-const LIVES = 8;
+const CRASH_CYCLES = 8;
 /** Does nothing. As a `settle` callback, it leaves asynchronous syncs pending forever. */
 const NEVER = () => {};
 
-type Sabotage = NonNullable<LivesOptions["sabotage"]>;
+type Sabotage = NonNullable<StoreCrashCycleOptions["sabotage"]>;
 
 const lyingDisk: Sabotage = (fileSystem, disk) => {
   disk.syncMode = "lying";
   return fileSystem;
 };
 
-const withoutFolderSyncs: Sabotage = (fileSystem) => replaced(fileSystem, { syncDirSync: NEVER });
+const withoutFolderSyncs: Sabotage = (fileSystem) =>
+  overrideMembers(fileSystem, { syncDirSync: NEVER });
 
 const withoutSyncs: Sabotage = (fileSystem) =>
-  replaced(fileSystem, {
+  overrideMembers(fileSystem, {
     openSync: (...args: Parameters<FileSystem["openSync"]>) => {
-      return replaced(fileSystem.openSync(...args), { sync: async () => {}, syncSync: NEVER });
+      return overrideMembers(fileSystem.openSync(...args), {
+        sync: async () => {},
+        syncSync: NEVER,
+      });
     },
   });
 
-async function runLives(
-  options: Omit<LivesOptions, "random" | "what">,
+async function runCrashCycles(
+  options: Omit<StoreCrashCycleOptions, "random" | "what">,
   seed: number,
-): Promise<Tally> {
+): Promise<CrashCycleCounts> {
   const { module, durability } = options;
   const what = `${module.name} at ${durability}, seed ${seed}`;
-  const lives = new StoreLives({ ...options, random: new Random(seed), what });
-  for (let life = 0; life < LIVES; life++) await lives.live();
-  return lives.tally;
+  const cycles = new StoreCrashCycles({ ...options, random: new Random(seed), what });
+  for (let cycle = 0; cycle < CRASH_CYCLES; cycle++) await cycles.runCycle();
+  return cycles.tally;
 }
 
 describe.each(OWN_ENGINES)("$name on an in-memory disk", (module) => {
   it.each<Durability>(["memory", "os", "group", "sync"])(
     "at %s meets its guarantees over many crash cycles",
     async (durability) => {
-      const total: Tally = { lives: 0, crashes: 0, losses: 0, refusals: 0 };
+      const total: CrashCycleCounts = { cycles: 0, crashes: 0, losses: 0, corruptions: 0 };
       for (let seed = 1; seed <= SEEDS; seed++) {
-        const tally = await runLives({ module, durability }, seed);
-        for (const name of Object.keys(total) as (keyof Tally)[]) total[name] += tally[name];
+        const tally = await runCrashCycles({ module, durability }, seed);
+        for (const name of Object.keys(total) as (keyof CrashCycleCounts)[])
+          total[name] += tally[name];
       }
       expect(total.crashes, "cycles that crashed during an operation").toBeGreaterThan(
-        total.lives / 10,
+        total.cycles / 10,
       );
-      expect(total.losses, "crashes that lost writes").toBeGreaterThan(total.lives / 20);
+      expect(total.losses, "crashes that lost writes").toBeGreaterThan(total.cycles / 20);
     },
   );
 
@@ -74,21 +83,21 @@ describe.each(OWN_ENGINES)("$name on an in-memory disk", (module) => {
     async (durability, next) => {
       for (const count of [1, 20, 40, 60, 80]) {
         const disk = new MemoryDisk();
-        const settings = smallFiles(module);
+        const settings = getSmallFileSettings(module);
         const first = { durability, settings, fileSystem: disk.mount({ settle: NEVER }) };
         const engine = await open(module, STORE_DIR, first);
         for (let i = 0; i < count; i++) engine.put(bytes(`key${i}`), bytes("v".repeat(2000)));
         // At `group`, the writes reach the kernel at the end of the tick, but are never synced.
-        for (let turn = 0; turn < 100; turn++) await undefined;
+        for (let tick = 0; tick < 100; tick++) await undefined;
         disk.kill();
         const second = { durability: next, settings, fileSystem: disk.mount() };
         const reopened = await open(module, STORE_DIR, second);
-        const found = await contents(reopened);
+        const found = await readContents(reopened);
         await reopened.flush();
         disk.losePower();
         const third = { durability: next, settings, fileSystem: disk.mount() };
-        const left = await open(module, STORE_DIR, third);
-        expect(await contents(left), `${count} writes`).toEqual(found);
+        const recovered = await open(module, STORE_DIR, third);
+        expect(await readContents(recovered), `${count} writes`).toEqual(found);
         if (durability === "os" || durability === "sync") expect(found.size).toBe(count);
       }
     },
@@ -101,9 +110,11 @@ describe.each(OWN_ENGINES)("$name on an in-memory disk", (module) => {
   ])("fails the check if %s", async (_, sabotage) => {
     const caught: string[] = [];
     for (let seed = 1; caught.length === 0 && seed <= SEEDS_TO_CATCH; seed++) {
-      await runLives({ module, durability: "group", sabotage }, seed).catch((error: unknown) => {
-        caught.push(String(error));
-      });
+      await runCrashCycles({ module, durability: "group", sabotage }, seed).catch(
+        (error: unknown) => {
+          caught.push(String(error));
+        },
+      );
     }
     expect(caught.join()).toMatch(/a guaranteed write was lost|not a state|ENGINE_|EngineError/);
   });

@@ -12,7 +12,7 @@ import { repairStore } from "../../../engines/verify/repair-store.ts";
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, inTempDir, text } from "../support/stores.ts";
+import { bytes, inTempDir, readContents, text } from "../support/stores.ts";
 
 const CAPACITY = 8;
 
@@ -135,20 +135,20 @@ describe("a cached file", () => {
 
 describe.each(["read", "write"] as const)("an evicted file on a real disk, in %s mode,", (mode) => {
   /** Opens current/data, where `current` is a symlink to the folder `a`, and evicts the file. */
-  function withEvictedFile(check: (file: File, at: (name: string) => string) => void) {
+  function withEvictedFile(check: (file: File, resolve: (name: string) => string) => void) {
     return inTempDir(async (dir) => {
-      const at = (name: string) => path.join(dir, name);
+      const resolve = (name: string) => path.join(dir, name);
       for (const name of ["a", "b"]) {
-        fs.mkdirSync(at(name));
-        fs.writeFileSync(at(`${name}/data`), name);
+        fs.mkdirSync(resolve(name));
+        fs.writeFileSync(resolve(`${name}/data`), name);
       }
-      fs.symlinkSync("a", at("current"));
+      fs.symlinkSync("a", resolve("current"));
       const fileSystem = { ...nodeFileSystem, cachedFilesMax: () => CAPACITY };
-      const files = [openCached(fileSystem, at("current/data"), mode)];
+      const files = [openCached(fileSystem, resolve("current/data"), mode)];
       for (let i = 0; i < 3 * CAPACITY; i++)
-        files.push(openCached(fileSystem, at(`${i}`), "write"));
+        files.push(openCached(fileSystem, resolve(`${i}`), "write"));
       try {
-        check(files[0]!, at);
+        check(files[0]!, resolve);
       } finally {
         for (const file of files) file.closeSync();
       }
@@ -156,22 +156,25 @@ describe.each(["read", "write"] as const)("an evicted file on a real disk, in %s
   }
 
   it("reopens the same file after a symlink in its path is retargeted", () =>
-    withEvictedFile((file, at) => {
-      fs.unlinkSync(at("current"));
-      fs.symlinkSync("b", at("current"));
+    withEvictedFile((file, resolve) => {
+      fs.unlinkSync(resolve("current"));
+      fs.symlinkSync("b", resolve("current"));
       const read = new Uint8Array(1);
       file.readSync(read, 0, 1, 0);
       expect(text(read)).toBe("a");
     }));
 
   it("fails while its path refers to a different file", () =>
-    withEvictedFile((file, at) => {
-      fs.renameSync(at("a"), at("moved"));
-      fs.renameSync(at("b"), at("a"));
-      const refusal = expect.objectContaining({ code: "ENGINE_IO", file: at("current/data") });
-      expect(() => file.readSync(new Uint8Array(1), 0, 1, 0)).toThrow(refusal);
-      expect(() => file.truncateSync(0)).toThrow(refusal);
-      fs.renameSync(at("moved/data"), at("a/data"));
+    withEvictedFile((file, resolve) => {
+      fs.renameSync(resolve("a"), resolve("moved"));
+      fs.renameSync(resolve("b"), resolve("a"));
+      const expectedError = expect.objectContaining({
+        code: "ENGINE_IO",
+        file: resolve("current/data"),
+      });
+      expect(() => file.readSync(new Uint8Array(1), 0, 1, 0)).toThrow(expectedError);
+      expect(() => file.truncateSync(0)).toThrow(expectedError);
+      fs.renameSync(resolve("moved/data"), resolve("a/data"));
       expect(file.sizeSync()).toBe(1);
     }));
 });
@@ -210,7 +213,7 @@ test.each(["hashlog", "lsm", "memory"] as const)(
       expect(text(await engine.get(bytes(key), snapshot))).toBe(value);
     snapshot.close();
     await engine.compact!();
-    expect(await contents({ scan: () => cursor } as never)).toEqual(old);
+    expect(await readContents({ scan: () => cursor } as never)).toEqual(old);
     await cursor.close();
     expect((await engine.verify!()).problems).toEqual([]);
     await engine.close();
@@ -221,7 +224,7 @@ test.each(["hashlog", "lsm", "memory"] as const)(
     const expected = { "/store": current, "/copy": old, "/repaired": current };
     for (const [dir, records] of Object.entries(expected)) {
       const reopened = await openEngine(name, { ...options, dir });
-      expect(await contents(reopened), dir).toEqual(records);
+      expect(await readContents(reopened), dir).toEqual(records);
       await reopened.close();
     }
   },

@@ -6,8 +6,8 @@ import type { Durability } from "../../../engines/engine.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { claimFolder, makeFolder } from "../../../engines/storage/folder.ts";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
-import { replaced } from "../support/replaced.ts";
-import { bytes, contents, OWN_ENGINES, open } from "../support/stores.ts";
+import { overrideMembers } from "../support/override-members.ts";
+import { bytes, OWN_ENGINES, open, readContents } from "../support/stores.ts";
 
 const DIR = "/srv/app/stores/one";
 const IDENTITY = { engine: "hashlog", format: 1 };
@@ -16,7 +16,7 @@ const IDENTITY = { engine: "hashlog", format: 1 };
  * Wraps a file system to log folder creations and syncs. Syncing the folder `refused` fails with
  * `code`.
  */
-function recording(base: FileSystem, refused = "", code = ""): [FileSystem, string[]] {
+function recordSyncs(base: FileSystem, refused = "", code = ""): [FileSystem, string[]] {
   const synced: string[] = [];
   const syncDirSync = (dir: string): void => {
     if (dir === refused) throw Object.assign(new Error(`${code}: injected fault`), { code });
@@ -27,7 +27,7 @@ function recording(base: FileSystem, refused = "", code = ""): [FileSystem, stri
     synced.push(`make ${dir}`);
     base.makeDirSync(dir);
   };
-  return [replaced(base, { syncDirSync, makeDirSync }), synced];
+  return [overrideMembers(base, { syncDirSync, makeDirSync }), synced];
 }
 
 describe.each(OWN_ENGINES)("a new store of $name", (module) => {
@@ -39,9 +39,9 @@ describe.each(OWN_ENGINES)("a new store of $name", (module) => {
       const engine = await open(module, DIR, { durability, fileSystem });
       await engine.put(bytes("key"), bytes("value"));
       disk.losePower();
-      const again = await open(module, DIR, { durability, fileSystem: disk.mount() });
-      expect(await contents(again)).toEqual(new Map([["key", "value"]]));
-      await again.close();
+      const reopened = await open(module, DIR, { durability, fileSystem: disk.mount() });
+      expect(await readContents(reopened)).toEqual(new Map([["key", "value"]]));
+      await reopened.close();
     },
   );
 
@@ -61,17 +61,17 @@ describe.each(OWN_ENGINES)("a new store of $name", (module) => {
       const engine = await open(module, DIR, { ...options, fileSystem: disk.mount() });
       await engine.put(bytes("key"), bytes("value"));
       disk.losePower();
-      const again = await open(module, DIR, { ...options, fileSystem: disk.mount() });
-      const found = await contents(again);
+      const reopened = await open(module, DIR, { ...options, fileSystem: disk.mount() });
+      const found = await readContents(reopened);
       expect(found, `crash at operation ${operation}`).toEqual(new Map([["key", "value"]]));
-      await again.close();
+      await reopened.close();
     }
   });
 });
 
 describe("the folders of a store", () => {
   it("are created top-down, each synced before the next, and only once", () => {
-    const [fileSystem, synced] = recording(new MemoryDisk().mount());
+    const [fileSystem, synced] = recordSyncs(new MemoryDisk().mount());
     claimFolder(fileSystem, DIR, IDENTITY, false).release();
     const made = ["/srv", "/srv/app", "/srv/app/stores", DIR];
     const steps = made.flatMap((dir) => [`make ${dir}`, dir.slice(0, dir.lastIndexOf("/")) || "/"]);
@@ -85,7 +85,7 @@ describe("the folders of a store", () => {
     "may have an ancestor that cannot be synced: %s",
     (code) => {
       const disk = new MemoryDisk(new Map([["/srv/user/file", bytes("")]]));
-      const [fileSystem] = recording(disk.mount(), "/srv", code);
+      const [fileSystem] = recordSyncs(disk.mount(), "/srv", code);
       makeFolder(fileSystem, "/srv/user/store");
       expect(fileSystem.existsSync("/srv/user/store")).toBe(true);
     },
@@ -98,7 +98,7 @@ describe("the folders of a store", () => {
       ["/srv/user", "EACCES"],
     ];
     for (const [refused, code] of cases) {
-      const [fileSystem] = recording(new MemoryDisk(files).mount(), refused, code);
+      const [fileSystem] = recordSyncs(new MemoryDisk(files).mount(), refused, code);
       const claim = () => claimFolder(fileSystem, "/srv/user/store", IDENTITY, false);
       expect(claim, refused).toThrow(
         expect.objectContaining({ code: "ENGINE_IO", file: "/srv/user/store" }),

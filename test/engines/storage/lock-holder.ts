@@ -7,16 +7,16 @@ import Module from "node:module";
 import path from "node:path";
 import { DatabaseSync } from "node:sqlite";
 
-const [how, dir = ""] = process.argv.slice(2);
+const [mode, dir = ""] = process.argv.slice(2);
 
 async function lock(): Promise<void> {
-  if (how === "release-0.1") {
+  if (mode === "release-0.1") {
     const database = new DatabaseSync(path.join(dir, "LOCK"));
     database.exec("PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE");
     process.once("exit", () => database.close());
     return;
   }
-  if (how === "no-binary") {
+  if (mode === "no-binary") {
     const loader = Module as unknown as { _load: (name: string, ...more: unknown[]) => unknown };
     const load = loader._load;
     loader._load = (name, ...more) => {

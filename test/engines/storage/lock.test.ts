@@ -15,37 +15,37 @@ import { inTempDir } from "../support/stores.ts";
 const HOLDER = fileURLToPath(new URL("./lock-holder.ts", import.meta.url));
 const LOCKED = expect.objectContaining({ code: "ENGINE_LOCKED" });
 
-type How = "current" | "no-binary" | "release-0.1";
+type LockMode = "current" | "no-binary" | "release-0.1";
 /**
  * The output of a process that fails to get the lock: our error code, or SQLite's (5 is
  * SQLITE_BUSY).
  */
-const REFUSED: Readonly<Record<How, string>> = {
+const REFUSED: Readonly<Record<LockMode, string>> = {
   current: "refused: ENGINE_LOCKED",
   "no-binary": "refused: ENGINE_LOCKED",
   "release-0.1": "refused: 5",
 };
 
 /** Starts a process that locks the folder. `kill` resolves when the process has exited. */
-async function startHolder(how: How, dir: string) {
-  const child = spawn(process.execPath, [HOLDER, how, dir], {
+async function startHolder(mode: LockMode, dir: string) {
+  const child = spawn(process.execPath, [HOLDER, mode, dir], {
     stdio: ["pipe", "pipe", "inherit"],
   });
-  const gone = new Promise((resolve) => child.once("close", resolve));
+  const exited = new Promise((resolve) => child.once("close", resolve));
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
-  const said = String((await lines.next()).value);
+  const output = String((await lines.next()).value);
   return {
-    said,
+    said: output,
     async kill() {
       child.kill("SIGKILL");
-      await gone;
+      await exited;
     },
   };
 }
 
 /** Tries to lock the folder from a new process, and returns that process's output. */
-async function tryFromOutside(how: How, dir: string): Promise<string> {
-  const holder = await startHolder(how, dir);
+async function tryLockInChild(mode: LockMode, dir: string): Promise<string> {
+  const holder = await startHolder(mode, dir);
   await holder.kill();
   return holder.said;
 }
@@ -77,33 +77,33 @@ describe("lockSync", () => {
 
   it.each(["current", "release-0.1"] as const)(
     "excludes another process (%s), even after the holder copies the folder",
-    async (how) => {
+    async (mode) => {
       await inTempDir(async (parent) => {
         const dir = path.join(parent, "data");
         fs.mkdirSync(dir);
         const lock = nodeFileSystem.lockSync(dir);
-        expect(await tryFromOutside(how, dir)).toBe(REFUSED[how]);
+        expect(await tryLockInChild(mode, dir)).toBe(REFUSED[mode]);
         // Copying opens and closes every file in the folder, including LOCK.
         fs.cpSync(dir, path.join(parent, "backup"), { recursive: true });
         fs.readFileSync(path.join(dir, "LOCK"));
-        expect(await tryFromOutside(how, dir)).toBe(REFUSED[how]);
+        expect(await tryLockInChild(mode, dir)).toBe(REFUSED[mode]);
         // The copy can be locked independently.
         nodeFileSystem.lockSync(path.join(parent, "backup")).release();
         lock.release();
-        expect(await tryFromOutside(how, dir)).toBe("locked");
+        expect(await tryLockInChild(mode, dir)).toBe("locked");
       });
     },
   );
 
   it.each(["current", "no-binary", "release-0.1"] as const)(
     "fails while another process (%s) holds the lock, and succeeds once it is killed",
-    async (how) => {
+    async (mode) => {
       await inTempDir(async (dir) => {
-        const holder = await startHolder(how, dir);
+        const holder = await startHolder(mode, dir);
         try {
           expect(holder.said).toBe("locked");
           expect(() => nodeFileSystem.lockSync(dir)).toThrow(LOCKED);
-          expect(await tryFromOutside("no-binary", dir)).toBe(REFUSED["no-binary"]);
+          expect(await tryLockInChild("no-binary", dir)).toBe(REFUSED["no-binary"]);
         } finally {
           await holder.kill();
         }

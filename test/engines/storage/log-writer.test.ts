@@ -44,7 +44,7 @@ class TestFile implements File {
   closeSync(): void {}
 }
 
-function start(durability: Durability, writeGrouping: "one" | "tick", scratch = false) {
+function createWriter(durability: Durability, writeGrouping: "one" | "tick", scratch = false) {
   const file = new TestFile();
   const writer = new LogWriter({
     durability,
@@ -69,51 +69,54 @@ const settle = async () => {
 };
 
 /** The size of a record: a 20-byte header, a 4-byte key and an 8-byte value. */
-const RECORD = 32;
-const MARK = 20;
+const RECORD_BYTES = 32;
+const SYNC_MARK_BYTES = 20;
 
 describe("LogWriter", () => {
   it("acknowledges without writing at memory, and issues one write(2) per put at os", () => {
-    const memory = start("memory", "one");
+    const memory = createWriter("memory", "one");
     expect(memory.put()).toBeUndefined();
     expect(memory.file.calls).toEqual([]);
-    const os = start("os", "one");
+    const os = createWriter("os", "one");
     expect(os.put()).toBeUndefined();
     expect(os.put()).toBeUndefined();
-    expect(os.file.calls).toEqual([`write ${RECORD} at 24`, `write ${RECORD} at ${24 + RECORD}`]);
+    expect(os.file.calls).toEqual([
+      `write ${RECORD_BYTES} at 24`,
+      `write ${RECORD_BYTES} at ${24 + RECORD_BYTES}`,
+    ]);
   });
 
   it("shares one write and one promise among the writers of a tick", async () => {
-    const { file, put } = start("os", "tick");
+    const { file, put } = createWriter("os", "tick");
     const first = put();
     expect(put()).toBe(first);
     expect(put()).toBe(first);
     expect(file.calls).toEqual([]);
     await first;
-    expect(file.calls).toEqual([`write ${3 * RECORD} at 24`]);
+    expect(file.calls).toEqual([`write ${3 * RECORD_BYTES} at 24`]);
     const next = put();
     expect(next).not.toBe(first);
     await next;
   });
 
   it("syncs each write at sync, and adds a sync mark before all but the first", () => {
-    const { file, put } = start("sync", "one");
+    const { file, put } = createWriter("sync", "one");
     put();
     put();
     expect(file.calls).toEqual([
-      `write ${RECORD} at 24`,
+      `write ${RECORD_BYTES} at 24`,
       "sync (blocking)",
-      `write ${MARK + RECORD} at ${24 + RECORD}`,
+      `write ${SYNC_MARK_BYTES + RECORD_BYTES} at ${24 + RECORD_BYTES}`,
       "sync (blocking)",
     ]);
   });
 
   it("acknowledges a group only when a sync that began after its write has ended", async () => {
-    const { file, put } = start("group", "tick");
+    const { file, put } = createWriter("group", "tick");
     const done: string[] = [];
     void Promise.resolve(put()).then(() => done.push("first"));
     await settle();
-    expect(file.calls).toEqual([`write ${RECORD} at 24`, "sync"]);
+    expect(file.calls).toEqual([`write ${RECORD_BYTES} at 24`, "sync"]);
     // These writes arrive while the sync is running, so that sync must not acknowledge them.
     void Promise.resolve(put()).then(() => done.push("second"));
     void Promise.resolve(put()).then(() => done.push("third"));
@@ -124,14 +127,14 @@ describe("LogWriter", () => {
     await settle();
     expect(done).toEqual(["first"]);
     expect(file.syncs.length).toBe(2);
-    expect(file.calls.at(-2)).toBe(`write ${2 * RECORD} at ${24 + RECORD}`);
+    expect(file.calls.at(-2)).toBe(`write ${2 * RECORD_BYTES} at ${24 + RECORD_BYTES}`);
     file.syncs[1]!.resolve();
     await settle();
     expect(done).toEqual(["first", "second", "third"]);
   });
 
   it("rejects all waiting writes when a sync fails, and accepts no more", async () => {
-    const { file, put } = start("group", "tick");
+    const { file, put } = createWriter("group", "tick");
     const first = Promise.resolve(put());
     const outcome = Promise.allSettled([first, settle().then(() => put())]);
     await settle();
@@ -147,24 +150,24 @@ describe("LogWriter", () => {
   it("writes and syncs a file when sealing it; scratch stores below group skip the sync", () => {
     for (const durability of ["memory", "os", "group", "sync"] as const) {
       for (const scratch of [false, true]) {
-        const { file, writer, put } = start(durability, "tick", scratch);
+        const { file, writer, put } = createWriter(durability, "tick", scratch);
         void put();
         const isSynced = writer.seal();
-        expect(file.sizeBytes, durability).toBe(24 + RECORD);
-        const promised = !scratch || durability === "group" || durability === "sync";
-        expect(file.calls.at(-1)?.startsWith("sync"), durability).toBe(promised);
-        expect(isSynced).toBe(promised);
+        expect(file.sizeBytes, durability).toBe(24 + RECORD_BYTES);
+        const shouldSync = !scratch || durability === "group" || durability === "sync";
+        expect(file.calls.at(-1)?.startsWith("sync"), durability).toBe(shouldSync);
+        expect(isSynced).toBe(shouldSync);
       }
     }
   });
 
   it("writes and syncs everything on flush, at every level", async () => {
     for (const durability of ["memory", "os", "group", "sync"] as const) {
-      const { file, writer, put } = start(durability, "tick");
+      const { file, writer, put } = createWriter(durability, "tick");
       const put1 = put();
       const flushed = writer.flush();
       await settle();
-      expect(file.sizeBytes, durability).toBe(24 + RECORD);
+      expect(file.sizeBytes, durability).toBe(24 + RECORD_BYTES);
       while (file.syncs.length > 0) {
         file.syncs.shift()!.resolve();
         await settle();

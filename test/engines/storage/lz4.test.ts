@@ -8,7 +8,7 @@ import { decodeLz4 } from "../../../engines/storage/plain-lz4.ts";
 import { Random } from "../../../workloads/random.ts";
 
 /** Creates data that repeats with period `distance`, except for one random byte in about 60. */
-function repetitive(random: Random, length: number, distance: number): Uint8Array {
+function createRepetitiveBytes(random: Random, length: number, distance: number): Uint8Array {
   const bytes = new Uint8Array(length);
   for (let i = 0; i < length; i++) {
     const isNew = i < distance || random.nextBelow(60) === 0;
@@ -22,13 +22,13 @@ test("decodes native blocks of any length and match distance", () => {
   const target = new Uint8Array(10_000);
   for (const length of [0, 1, 12, 13, 300, 4096, 9999, 70_000, 1_100_000]) {
     for (const distance of [1, 7, 8, 15, 16, 17, 300, 65_535]) {
-      const block = repetitive(random, length, distance);
+      const block = createRepetitiveBytes(random, length, distance);
       const packed = compressSync(Buffer.from(block));
       const found = [uncompressBlock(packed)!, uncompressBlock(packed, target)!];
       found.push(new Uint8Array(length));
       expect(decodeLz4(packed, 4, found[2]!)).toBe(true);
-      for (const each of found) {
-        expect(Buffer.compare(each, block), `${length} bytes, distance ${distance}`).toBe(0);
+      for (const decoded of found) {
+        expect(Buffer.compare(decoded, block), `${length} bytes, distance ${distance}`).toBe(0);
       }
       const fits = length <= target.length;
       expect(found[1]!.buffer === target.buffer, `${length} bytes in the target`).toBe(fits);
@@ -40,7 +40,7 @@ test("our compressor's output is readable by the native module, and about as sma
   const random = new Random(6);
   for (const length of [0, 1, 12, 13, 14, 20, 300, 4096, 65_536, 65_537]) {
     for (const distance of [1, 3, 7, 16, 40, 300, 65_535]) {
-      const block = repetitive(random, length, distance);
+      const block = createRepetitiveBytes(random, length, distance);
       const packed = Buffer.from(compressBlock(block));
       const what = `${length} bytes, distance ${distance}`;
       expect(Buffer.compare(uncompressSync(packed), block), what).toBe(0);
@@ -52,8 +52,8 @@ test("our compressor's output is readable by the native module, and about as sma
 
 test("a damaged block is rejected, or decodes to its declared length", () => {
   const random = new Random(7);
-  const packed = compressSync(Buffer.from(repetitive(random, 4096, 40)));
-  let refused = 0;
+  const packed = compressSync(Buffer.from(createRepetitiveBytes(random, 4096, 40)));
+  let rejected = 0;
   for (let run = 0; run < 3000; run++) {
     const damaged = Uint8Array.from(packed.subarray(0, 5 + random.nextBelow(packed.length - 4)));
     for (let i = 0; i < 3; i++) {
@@ -62,10 +62,10 @@ test("a damaged block is rejected, or decodes to its declared length", () => {
     const found = uncompressBlock(damaged);
     const plain = new Uint8Array(4096);
     expect(decodeLz4(damaged, 4, plain)).toBe(found !== undefined);
-    if (found === undefined) refused++;
+    if (found === undefined) rejected++;
     else expect(Buffer.compare(found, plain)).toBe(0);
   }
-  expect(refused).toBeGreaterThan(1000);
+  expect(rejected).toBeGreaterThan(1000);
   // This block starts with a match, which has no earlier output to copy from.
   expect(uncompressBlock(Uint8Array.of(8, 0, 0, 0, 4, 1, 0, 0))).toBeUndefined();
   expect(uncompressBlock(Uint8Array.of(8, 0, 0, 0))).toBeUndefined();

@@ -8,7 +8,7 @@ import { expect, it } from "vitest";
 import type { File } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { hasProc } from "../../skips/skips.ts";
-import { inTempDir, seeded } from "../support/stores.ts";
+import { createXorshift, inTempDir } from "../support/stores.ts";
 
 /** Simulates a full disk, where ext4's fallocate extends the file partly and then fails. */
 let isDiskFull = false;
@@ -20,19 +20,19 @@ if (ffi !== undefined) {
   ffi.dlopen = ((...given: Parameters<typeof dlopen>) => {
     const opened = dlopen(...given);
     const { fallocate } = opened.functions as unknown as { fallocate: Fallocate };
-    const half: Fallocate = (fd, mode, from, size) => {
+    const allocateHalf: Fallocate = (fd, mode, from, size) => {
       if (!isDiskFull) return fallocate(fd, mode, from, size);
       fallocate(fd, mode, from, size / 2n);
       return -1;
     };
-    return { ...opened, functions: { ...opened.functions, fallocate: half } };
+    return { ...opened, functions: { ...opened.functions, fallocate: allocateHalf } };
   }) as unknown as typeof dlopen;
 }
 
 type Fallocate = (fd: number, mode: number, from: bigint, size: bigint) => number;
 
 /** Counts the memory mappings of files under `dir`, including removed files. */
-function mappingsBelow(dir: string): number {
+function countMappings(dir: string): number {
   if (!hasProc()) return 0;
   const maps = fs.readFileSync("/proc/self/maps", "utf8").split("\n");
   return maps.filter((line) => line.includes(`${dir}/`)).length;
@@ -42,7 +42,7 @@ function mappingsBelow(dir: string): number {
 const FILE_BYTES_MAX = 3 * 1024 * 1024;
 const WRITE_BYTES_MAX = 10_000;
 
-class Subject {
+class CheckedFile {
   readonly path: string;
   readonly #file: File;
   readonly #expected = new Uint8Array(FILE_BYTES_MAX + WRITE_BYTES_MAX);
@@ -77,18 +77,18 @@ class Subject {
   async sync(): Promise<void> {
     if (this.#random(2) === 0) this.#file.syncSync();
     else await this.#file.sync();
-    this.expectWhole("after a sync");
+    this.expectExactContents("after a sync");
   }
 
   endAppends(): void {
     this.#file.expectAppends!(false);
-    this.expectWhole("after leaving append mode");
+    this.expectExactContents("after leaving append mode");
     this.#file.expectAppends!(true);
   }
 
   close(): void {
     this.#file.closeSync();
-    this.expectWhole("after closing");
+    this.expectExactContents("after closing");
   }
 
   get isFull(): boolean {
@@ -97,15 +97,15 @@ class Subject {
 
   expectReadable(what: string): void {
     expect(this.#file.sizeSync(), what).toBe(this.#end);
-    const there = fs.readFileSync(this.path);
-    expect(Buffer.compare(there.subarray(0, this.#end), this.#written), what).toBe(0);
+    const onDisk = fs.readFileSync(this.path);
+    expect(Buffer.compare(onDisk.subarray(0, this.#end), this.#written), what).toBe(0);
     expect(
-      there.subarray(this.#end).findIndex((byte) => byte !== 0),
+      onDisk.subarray(this.#end).findIndex((byte) => byte !== 0),
       `${what}: bytes after the end must be zero`,
     ).toBe(-1);
   }
 
-  expectWhole(what: string): void {
+  expectExactContents(what: string): void {
     expect(Buffer.compare(fs.readFileSync(this.path), this.#written), what).toBe(0);
   }
 
@@ -117,18 +117,18 @@ class Subject {
 it("a file in append mode contains exactly what random calls wrote", async () => {
   await inTempDir(async (dir) => {
     for (let seed = 1; seed <= 6; seed++) {
-      const random = seeded(seed);
-      const subject = new Subject(path.join(dir, `file-${seed}`), random);
-      for (let step = 0; !subject.isFull; step++) {
+      const random = createXorshift(seed);
+      const checked = new CheckedFile(path.join(dir, `file-${seed}`), random);
+      for (let step = 0; !checked.isFull; step++) {
         const kind = random(2000);
-        if (kind === 0) subject.truncate();
-        else if (kind === 1) await subject.sync();
-        else if (kind === 2) subject.endAppends();
-        else if (kind < 6) subject.expectReadable(`seed ${seed}, step ${step}`);
-        else subject.append();
+        if (kind === 0) checked.truncate();
+        else if (kind === 1) await checked.sync();
+        else if (kind === 2) checked.endAppends();
+        else if (kind < 6) checked.expectReadable(`seed ${seed}, step ${step}`);
+        else checked.append();
       }
-      subject.close();
-      expect(mappingsBelow(dir), `seed ${seed}: mappings left after closing`).toBe(0);
+      checked.close();
+      expect(countMappings(dir), `seed ${seed}: mappings left after closing`).toBe(0);
     }
   });
 });
@@ -145,24 +145,26 @@ it("a file in append mode can be removed and closed", async () => {
     expect(file.sizeSync()).toBe(200 + 2 ** 20);
     file.closeSync();
     expect(fs.readdirSync(dir)).toEqual([]);
-    expect(mappingsBelow(dir)).toBe(0);
+    expect(countMappings(dir)).toBe(0);
   });
 });
 
 // File system types on which a copy of a file can share its blocks: XFS, Btrfs, bcachefs, OCFS2,
 // ZFS, and overlayfs, which may be backed by any of them.
-const SHARING = [0x5846_5342, 0x9123_683e, 0xca45_1a4e, 0x7461_636f, 0x2fc1_2fc1, 0x794c_7630];
+const BLOCK_SHARING_TYPES = [
+  0x5846_5342, 0x9123_683e, 0xca45_1a4e, 0x7461_636f, 0x2fc1_2fc1, 0x794c_7630,
+];
 
 it("files are not mapped on file systems where a copy can share reserved blocks", async () => {
   const { statfsSync } = fs;
   await inTempDir(async (dir) => {
-    for (const type of SHARING) {
+    for (const type of BLOCK_SHARING_TYPES) {
       fs.statfsSync = ((at: string) => ({ ...statfsSync(at), type })) as typeof statfsSync;
       const file = nodeFileSystem.openSync(path.join(dir, `log-${type}`), "create");
       file.expectAppends!(true);
       fs.statfsSync = statfsSync;
       file.writeSync(new Uint8Array(100).fill(1), 0, 100, 0);
-      const found = { mappings: mappingsBelow(dir), bytes: fs.statSync(file.path).size };
+      const found = { mappings: countMappings(dir), bytes: fs.statSync(file.path).size };
       expect(found, `0x${type.toString(16)}`).toEqual({ mappings: 0, bytes: 100 });
       file.closeSync();
     }

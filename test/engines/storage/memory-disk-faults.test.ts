@@ -6,7 +6,7 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { bytes, text } from "../support/stores.ts";
 
-function opened() {
+function openTestFile() {
   const disk = new MemoryDisk();
   const fileSystem = disk.mount();
   fileSystem.makeDirSync("/d");
@@ -24,7 +24,7 @@ const error = (code: string) => expect.objectContaining({ code });
 
 describe("a MemoryDisk without faults", () => {
   it("throws operating system errors for invalid calls", () => {
-    const { fileSystem, file } = opened();
+    const { fileSystem, file } = openTestFile();
     const byte = new Uint8Array(1);
     expect(() => fileSystem.openSync("/d/none", "read")).toThrow(error("ENOENT"));
     expect(() => fileSystem.openSync("/none/a", "write")).toThrow(error("ENOENT"));
@@ -47,7 +47,7 @@ describe("a MemoryDisk without faults", () => {
   });
 
   it("allows only one lock on a folder at a time", () => {
-    const { fileSystem } = opened();
+    const { fileSystem } = openTestFile();
     const lock = fileSystem.lockSync("/d");
     expect(() => fileSystem.lockSync("/d/")).toThrow(error("ENGINE_LOCKED"));
     lock.release();
@@ -58,7 +58,7 @@ describe("a MemoryDisk without faults", () => {
   });
 
   it("lists files and folders, and keeps a removed file usable while it is open", () => {
-    const { fileSystem, file, write } = opened();
+    const { fileSystem, file, write } = openTestFile();
     write("still");
     fileSystem.makeDirSync("/d/e/f");
     expect(fileSystem.listSync("/d")).toEqual(["a", "e"]);
@@ -73,7 +73,7 @@ describe("a MemoryDisk without faults", () => {
 
 describe("a full disk", () => {
   it("writes as much as fits, and accepts more once space is freed", () => {
-    const { disk, fileSystem, file, write, content } = opened();
+    const { disk, fileSystem, file, write, content } = openTestFile();
     disk.capacityBytes = 10;
     write("123456");
     expect(() => write("abcdef")).toThrow(error("ENOSPC"));
@@ -92,7 +92,7 @@ describe("a full disk", () => {
 
 describe("a scheduled failure", () => {
   it("hits only the nth operation, and can leave a write partly done", () => {
-    const { disk, file, write, content } = opened();
+    const { disk, file, write, content } = openTestFile();
     disk.failAt(2, { code: "ENOSPC", writtenShare: 0.5 });
     write("one");
     expect(() => write("four")).toThrow(error("ENOSPC"));
@@ -107,7 +107,7 @@ describe("a scheduled failure", () => {
   });
 
   it("is cancelled when the process is killed", () => {
-    const { disk } = opened();
+    const { disk } = openTestFile();
     disk.failAt(1);
     disk.crashAt(2);
     disk.kill();
@@ -118,7 +118,7 @@ describe("a scheduled failure", () => {
 
 describe("a scheduled crash", () => {
   it("hits the nth operation, and fails every later one", async () => {
-    const { disk, fileSystem, file, write, content } = opened();
+    const { disk, fileSystem, file, write, content } = openTestFile();
     const before = disk.operations;
     disk.crashAt(3, 0.5);
     write("one");
@@ -136,7 +136,7 @@ describe("a scheduled crash", () => {
   });
 
   it("can be cancelled", () => {
-    const { disk, write } = opened();
+    const { disk, write } = openTestFile();
     disk.crashAt(1);
     disk.crashAt(Number.POSITIVE_INFINITY);
     write("one");
@@ -146,7 +146,7 @@ describe("a scheduled crash", () => {
   it.each(["open", "truncate", "sync", "rename", "remove", "syncDir", "makeDir"])(
     "prevents the %s that it interrupts",
     (kind) => {
-      const { disk, fileSystem, file, write, content } = opened();
+      const { disk, fileSystem, file, write, content } = openTestFile();
       write("one");
       disk.crashAt(1, 1);
       const calls: Record<string, () => void> = {
@@ -169,24 +169,27 @@ describe("a scheduled crash", () => {
 });
 
 describe("a failed sync", () => {
-  it.each(["failing", "planned"])("loses data even if a later sync succeeds (%s)", async (how) => {
-    const { disk, file, write, content } = opened();
-    write("old");
-    file.syncSync();
-    write("lost".repeat(2000));
-    if (how === "failing") disk.syncMode = "failing";
-    else disk.failAt(1, { only: "sync" });
-    await expect(file.sync()).rejects.toThrow(error("EIO"));
-    disk.syncMode = "honest";
-    file.syncSync();
-    await file.sync();
-    expect(content(), "the page cache still has the data").toBe(`old${"lost".repeat(2000)}`);
-    disk.losePower();
-    expect(content(), "the length survived, but not the data").toBe(`old${"\0".repeat(8000)}`);
-  });
+  it.each(["failing", "planned"])(
+    "loses data even if a later sync succeeds (%s)",
+    async (failureKind) => {
+      const { disk, file, write, content } = openTestFile();
+      write("old");
+      file.syncSync();
+      write("lost".repeat(2000));
+      if (failureKind === "failing") disk.syncMode = "failing";
+      else disk.failAt(1, { only: "sync" });
+      await expect(file.sync()).rejects.toThrow(error("EIO"));
+      disk.syncMode = "honest";
+      file.syncSync();
+      await file.sync();
+      expect(content(), "the page cache still has the data").toBe(`old${"lost".repeat(2000)}`);
+      disk.losePower();
+      expect(content(), "the length survived, but not the data").toBe(`old${"\0".repeat(8000)}`);
+    },
+  );
 
   it("does not affect pages that are rewritten and synced later", () => {
-    const { disk, file, write, content } = opened();
+    const { disk, file, write, content } = openTestFile();
     write("a".repeat(10_000));
     disk.syncMode = "failing";
     expect(() => file.syncSync()).toThrow(error("EIO"));
@@ -200,7 +203,7 @@ describe("a failed sync", () => {
   });
 
   it("of a folder does not make its renames durable", () => {
-    const { disk, fileSystem } = opened();
+    const { disk, fileSystem } = openTestFile();
     disk.syncMode = "failing";
     fileSystem.renameSync("/d/a", "/d/b");
     expect(() => fileSystem.syncDirSync("/d")).toThrow(error("EIO"));
@@ -211,7 +214,7 @@ describe("a failed sync", () => {
 
 describe("a disk that ignores syncs", () => {
   it("reports success, but makes nothing durable", async () => {
-    const { disk, fileSystem, file, write, content } = opened();
+    const { disk, fileSystem, file, write, content } = openTestFile();
     disk.syncMode = "lying";
     write("new");
     file.syncSync();
@@ -225,7 +228,7 @@ describe("a disk that ignores syncs", () => {
 
 describe("bit rot", () => {
   it("flips exactly the bits that it reports", () => {
-    const { disk, fileSystem, file, write } = opened();
+    const { disk, fileSystem, file, write } = openTestFile();
     write("r".repeat(5000));
     file.syncSync();
     fileSystem.openSync("/d/empty", "create");
@@ -243,7 +246,7 @@ describe("bit rot", () => {
   });
 
   it("affects the durable data, not unsynced writes on top of it", () => {
-    const { disk, file, write, content } = opened();
+    const { disk, file, write, content } = openTestFile();
     write("old");
     file.syncSync();
     write("new", 0);
@@ -254,7 +257,7 @@ describe("bit rot", () => {
   });
 
   it("flips nothing on an empty disk, or outside the given file", () => {
-    const { disk, file, write } = opened();
+    const { disk, file, write } = openTestFile();
     expect(disk.rot(new Random(1), 5)).toEqual([]);
     write("old");
     file.syncSync();

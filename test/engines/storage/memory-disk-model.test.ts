@@ -30,7 +30,7 @@ describe("a MemoryDisk, compared with its model,", () => {
     const runs = process.env.RINGBENCH_NIGHTLY === "1" ? 20_000 : 1500;
     fc.assert(
       fc.property(fc.array(step, { minLength: 5, maxLength: 40 }), (steps) => {
-        const pair = new Pair();
+        const pair = new DiskAndModel();
         for (const [i, [kind, name, a, b]] of steps.entries()) {
           pair.run(kind, name, NAMES[a]!, a, b, i + 1);
           pair.compare(`step ${i}, ${kind} ${name} ${a} ${b}`);
@@ -43,11 +43,11 @@ describe("a MemoryDisk, compared with its model,", () => {
 });
 
 /** Applies each operation to both a disk and its model. */
-class Pair {
+class DiskAndModel {
   readonly #disk = new MemoryDisk();
   readonly #model = new DiskModel();
   /** The functions that complete each pending sync, on the disk and in the model. */
-  #begun: { readonly disk: () => void; readonly model: () => void }[] = [];
+  #pendingSyncs: { readonly disk: () => void; readonly model: () => void }[] = [];
   #fileSystem = this.#mount();
 
   constructor() {
@@ -55,23 +55,23 @@ class Pair {
     this.#fileSystem.syncDirSync("/");
   }
 
-  run(kind: string, name: string, other: string, a: number, b: number, letter: number): void {
-    const isThere = this.#model.names().includes(name);
+  run(kind: string, name: string, other: string, a: number, b: number, fillByte: number): void {
+    const exists = this.#model.names().includes(name);
     if (kind === "kill") this.#kill();
     else if (kind === "losePower") this.#losePower(a, b === 0);
     else if (kind === "endSync") this.#endSync(a);
-    else if (kind === "rename" && isThere && other !== name) {
+    else if (kind === "rename" && exists && other !== name) {
       this.#fileSystem.renameSync(name, other);
       this.#model.rename(name, other);
-    } else if (kind === "remove" && isThere) {
+    } else if (kind === "remove" && exists) {
       this.#fileSystem.removeSync(name);
       this.#model.remove(name);
     } else if (kind === "syncDir") {
       this.#fileSystem.syncDirSync("/d");
       this.#model.syncNames();
     } else if (kind !== "rename" && kind !== "remove") {
-      if (!isThere) this.#model.create(name);
-      this.#change(kind, name, this.#fileSystem.openSync(name, "write"), a, b, letter);
+      if (!exists) this.#model.create(name);
+      this.#change(kind, name, this.#fileSystem.openSync(name, "write"), a, b, fillByte);
     }
   }
 
@@ -83,11 +83,11 @@ class Pair {
     }
   }
 
-  #change(kind: string, name: string, file: File, a: number, b: number, letter: number): void {
+  #change(kind: string, name: string, file: File, a: number, b: number, fillByte: number): void {
     if (kind === "beginSync") {
       const model = this.#model.beginSync(name);
       // The disk passes its completion callback to `settle` (see `#mount`), which fills it in here.
-      this.#begun.push({ disk: () => {}, model });
+      this.#pendingSyncs.push({ disk: () => {}, model });
       file.sync();
     } else if (kind === "truncate") {
       file.truncateSync(a);
@@ -95,14 +95,14 @@ class Pair {
     } else {
       // An append starts at the end of the file, or one or two bytes before it.
       const at = kind === "append" ? Math.max(0, file.sizeSync() - a) : a;
-      const content = new Uint8Array(b).fill(letter);
+      const content = new Uint8Array(b).fill(fillByte);
       file.writeSync(content, 0, b, at);
       if (b > 0) this.#model.write(name, content, at);
     }
   }
 
   #endSync(which: number): void {
-    const [ended] = this.#begun.splice(which % Math.max(1, this.#begun.length), 1);
+    const [ended] = this.#pendingSyncs.splice(which % Math.max(1, this.#pendingSyncs.length), 1);
     ended?.disk();
     ended?.model();
   }
@@ -115,10 +115,10 @@ class Pair {
   #losePower(seed: number, isHarsh: boolean): void {
     this.#disk.losePower(isHarsh ? undefined : new Random(seed));
     this.#fileSystem = this.#mount();
-    const left = this.#files();
-    const problem = this.#model.judge(left, isHarsh);
+    const survivors = this.#files();
+    const problem = this.#model.checkSurvivors(survivors, isHarsh);
     if (problem !== undefined) throw new Error(problem);
-    this.#model.adopt(left);
+    this.#model.adopt(survivors);
   }
 
   /**
@@ -131,11 +131,11 @@ class Pair {
   }
 
   #mount(): FileSystem {
-    this.#begun = [];
+    this.#pendingSyncs = [];
     return this.#disk.mount({
       settle: (_kind, _bytes, done) => {
-        const last = this.#begun.at(-1)!;
-        this.#begun[this.#begun.length - 1] = { disk: done, model: last.model };
+        const last = this.#pendingSyncs.at(-1)!;
+        this.#pendingSyncs[this.#pendingSyncs.length - 1] = { disk: done, model: last.model };
       },
     });
   }

@@ -30,7 +30,7 @@ function read(disk: MemoryDisk, name: string): string | undefined {
 }
 
 /** Calls `run` and cuts power, for many seeds. Counts how often each content of `name` survives. */
-function outcomes(name: string, run: (fileSystem: FileSystem, disk: MemoryDisk) => void) {
+function countOutcomes(name: string, run: (fileSystem: FileSystem, disk: MemoryDisk) => void) {
   const found = new Map<string | undefined, number>();
   for (let seed = 0; seed < SEEDS; seed++) {
     const disk = new MemoryDisk();
@@ -49,8 +49,8 @@ describe("ending the process", () => {
     ["wipe", (disk) => disk.wipe()],
   ])("by %s fails later calls, and pending ones never settle", async (_, end) => {
     const disk = new MemoryDisk();
-    const begun: (() => void)[] = [];
-    const fileSystem = disk.mount({ settle: (_kind, _bytes, done) => begun.push(done) });
+    const pending: (() => void)[] = [];
+    const fileSystem = disk.mount({ settle: (_kind, _bytes, done) => pending.push(done) });
     const file = putDurably(fileSystem, "/d/a", "old");
     const lock = fileSystem.lockSync("/d");
     const settled: string[] = [];
@@ -61,8 +61,8 @@ describe("ending the process", () => {
       );
     }
     end(disk);
-    expect(begun).toHaveLength(2);
-    for (const done of begun) done();
+    expect(pending).toHaveLength(2);
+    for (const done of pending) done();
     await new Promise((resolve) => process.nextTick(resolve));
     expect(settled).toEqual([]);
     const calls: (() => unknown)[] = [
@@ -85,11 +85,11 @@ describe("ending the process", () => {
     await expect(file.sync()).rejects.toThrow("the machine is off");
     await expect(file.read(new Uint8Array(1), 0, 1, 0)).rejects.toThrow("the machine is off");
     file.closeSync();
-    const again = disk.mount();
-    again.makeDirSync("/d");
-    again.lockSync("/d");
+    const remounted = disk.mount();
+    remounted.makeDirSync("/d");
+    remounted.lockSync("/d");
     lock.release();
-    expect(() => again.lockSync("/d")).toThrow("in use");
+    expect(() => remounted.lockSync("/d")).toThrow("in use");
   });
 
   it("is required before the disk can be mounted again", () => {
@@ -136,7 +136,7 @@ describe("a power loss", () => {
   });
 
   it("may keep the contents from before, at or after the start of a pending sync", () => {
-    const found = outcomes("/d/a", (fileSystem) => {
+    const found = countOutcomes("/d/a", (fileSystem) => {
       const file = putDurably(fileSystem, "/d/a", "old");
       file.writeSync(bytes("one"), 0, 3, 0);
       file.sync();
@@ -147,7 +147,7 @@ describe("a power loss", () => {
 
   it("may keep any subset of sectors, with zeros or a removed file's data in the gaps", () => {
     const sector = (letter: string) => letter.repeat(512);
-    const found = outcomes("/d/a", (fileSystem) => {
+    const found = countOutcomes("/d/a", (fileSystem) => {
       putDurably(fileSystem, "/d/gone", sector("g").repeat(4));
       fileSystem.removeSync("/d/gone");
       const file = putDurably(fileSystem, "/d/a", sector("a"));
@@ -165,7 +165,7 @@ describe("a power loss", () => {
   });
 
   it("may lose a synced file if its folder was not synced", () => {
-    const found = outcomes("/d/a", (fileSystem) => {
+    const found = countOutcomes("/d/a", (fileSystem) => {
       fileSystem.makeDirSync("/d");
       fileSystem.syncDirSync("/");
       const file = fileSystem.openSync("/d/a", "create");
@@ -193,7 +193,7 @@ describe("a power loss", () => {
         for (const dir of synced) fileSystem.syncDirSync(dir);
       };
       const expected = isSafe ? ["new"] : ["new", undefined];
-      expect([...outcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
+      expect([...countOutcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
     },
   );
 
@@ -230,13 +230,13 @@ describe("a power loss", () => {
       file.syncSync();
       fileSystem.renameSync("/d/a.tmp", "/d/a");
     };
-    expect([...outcomes("/d/a", run).keys()].sort()).toEqual(["new", "old"]);
-    expect([...outcomes("/d/a.tmp", run).keys()].sort()).toEqual(["new", undefined]);
+    expect([...countOutcomes("/d/a", run).keys()].sort()).toEqual(["new", "old"]);
+    expect([...countOutcomes("/d/a.tmp", run).keys()].sort()).toEqual(["new", undefined]);
     const synced = (fileSystem: FileSystem) => {
       run(fileSystem);
       fileSystem.syncDirSync("/d");
     };
-    expect([...outcomes("/d/a", synced).keys()]).toEqual(["new"]);
+    expect([...countOutcomes("/d/a", synced).keys()]).toEqual(["new"]);
   });
 
   it("may restore a removed file until its folder is synced", () => {
@@ -244,16 +244,16 @@ describe("a power loss", () => {
       putDurably(fileSystem, "/d/a", "old");
       fileSystem.removeSync("/d/a");
     };
-    expect([...outcomes("/d/a", run).keys()].sort()).toEqual(["old", undefined]);
+    expect([...countOutcomes("/d/a", run).keys()].sort()).toEqual(["old", undefined]);
     const synced = (fileSystem: FileSystem) => {
       run(fileSystem);
       fileSystem.syncDirSync("/d");
     };
-    expect([...outcomes("/d/a", synced).keys()]).toEqual([undefined]);
+    expect([...countOutcomes("/d/a", synced).keys()]).toEqual([undefined]);
   });
 
   it("may undo an unsynced truncation", () => {
-    const found = outcomes("/d/a", (fileSystem) => {
+    const found = countOutcomes("/d/a", (fileSystem) => {
       putDurably(fileSystem, "/d/a", "x".repeat(2000)).truncateSync(0);
     });
     expect([...found.keys()].sort()).toEqual(["", "x".repeat(2000)]);
@@ -264,6 +264,6 @@ describe("a power loss", () => {
       const file = putDurably(fileSystem, "/d/a", "old");
       append(file, "z".repeat(10_000));
     };
-    expect(outcomes("/d/a", run)).toEqual(outcomes("/d/a", run));
+    expect(countOutcomes("/d/a", run)).toEqual(countOutcomes("/d/a", run));
   });
 });

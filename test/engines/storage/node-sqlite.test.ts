@@ -5,20 +5,20 @@ import { inTempDir } from "../support/stores.ts";
 test.each(["engines/public", "engines/conformance/suite", "engines/level/level"])(
   "importing %s on a Node without SQLite reports the required version",
   (entry) => {
-    const old = `import module from "node:module";
+    const hideSqlite = `import module from "node:module";
       const { isBuiltin } = module;
       module.isBuiltin = (name) => name !== "node:sqlite" && isBuiltin(name);
       module.syncBuiltinESMExports();`;
-    const preload = `data:text/javascript,${encodeURIComponent(old)}`;
+    const preload = `data:text/javascript,${encodeURIComponent(hideSqlite)}`;
     const print = "({ code, message }) => console.log(code, message)";
     const program = `await import("./${entry}.ts").catch(${print})`;
     const nodeArgs = ["--import", preload, "--input-type=module", "-e", program];
     const { stdout } = spawnSync(process.execPath, nodeArgs, { encoding: "utf8" });
-    const [said, cure] = stdout.trim().split("; ");
-    expect(said).toBe(
+    const [problem, advice] = stdout.trim().split("; ");
+    expect(problem).toBe(
       `ENGINE_UNAVAILABLE ringbench requires Node 24 or newer, found ${process.versions.node}`,
     );
-    expect(cure).toBe(
+    expect(advice).toBe(
       "install a newer version and put it on the PATH, or use `npx " +
         "node` if your project includes one",
     );

@@ -4,7 +4,7 @@
 import { describe, expect, it } from "vitest";
 import { KeyIndex } from "../../../engines/storage/key-index.ts";
 import { OrderedIndex } from "../../../engines/storage/ordered-index.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
 /**
  * Creates keys that have long common prefixes, are prefixes of each other, and contain 0xFF bytes.
@@ -18,30 +18,32 @@ function randomKey(random: (below: number) => number): Uint8Array {
 
 describe("OrderedIndex", () => {
   it.each([100, 3000, 30_000])("orders %i keys by their bytes", (count) => {
-    const random = seeded(count);
+    const random = createXorshift(count);
     const index = new KeyIndex();
-    while (index.size < count / 2) index.insert(wideKey(random));
+    while (index.size < count / 2) index.insert(randomKeyWithSuffix(random));
     const order = new OrderedIndex(index.entries, index.entries.listIds(index.size));
     while (index.size < count) {
       const size = index.size;
-      const id = index.insert(wideKey(random));
+      const id = index.insert(randomKeyWithSuffix(random));
       if (index.size > size) order.insert(id);
     }
     const expected = [...index.entries.ids()].sort((left, right) =>
       Buffer.compare(index.entries.keyView(left), index.entries.keyView(right)),
     );
     const forward: number[] = [];
-    for (let place = order.first(), id = 0; (id = order.forward(place)) !== 0; ) forward.push(id);
+    for (let position = order.first(), id = 0; (id = order.forward(position)) !== 0; )
+      forward.push(id);
     expect(forward).toEqual(expected);
     const backward: number[] = [];
-    for (let place = order.end(), id = 0; (id = order.backward(place)) !== 0; ) backward.push(id);
+    for (let position = order.end(), id = 0; (id = order.backward(position)) !== 0; )
+      backward.push(id);
     expect(backward.reverse()).toEqual(expected);
     for (let i = 0; i < 200; i++) {
-      const key = wideKey(random);
+      const key = randomKeyWithSuffix(random);
       for (const after of [false, true]) {
         const wanted = expected.find((id) => {
-          const side = Buffer.compare(index.entries.keyView(id), key);
-          return after ? side > 0 : side >= 0;
+          const comparison = Buffer.compare(index.entries.keyView(id), key);
+          return after ? comparison > 0 : comparison >= 0;
         });
         expect(order.forward(order.seek(key, after))).toBe(wanted ?? 0);
       }
@@ -49,7 +51,7 @@ describe("OrderedIndex", () => {
   });
 });
 
-function wideKey(random: (below: number) => number): Uint8Array {
+function randomKeyWithSuffix(random: (below: number) => number): Uint8Array {
   const key = randomKey(random);
   if (random(2) === 0) return key;
   return Uint8Array.from([...key, random(256), random(256), random(256)]);

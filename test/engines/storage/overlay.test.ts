@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { OverlayFileSystem } from "../../../engines/verify/overlay.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
 let root = "";
 beforeAll(() => {
@@ -21,7 +21,7 @@ const NAMES = ["a", "b", "c", "d", "e"];
 
 /** Creates a folder with files of a few pages each. The seed determines their contents. */
 function makeFolder(dir: string, seed: number): void {
-  const random = seeded(seed);
+  const random = createXorshift(seed);
   fs.mkdirSync(dir);
   for (const name of NAMES.slice(0, 3)) {
     const bytes = Buffer.alloc(random(20_000));
@@ -30,7 +30,7 @@ function makeFolder(dir: string, seed: number): void {
   }
 }
 
-function listing(dir: string): string[] {
+function describeFiles(dir: string): string[] {
   return fs.readdirSync(dir).map((name) => {
     const file = path.join(dir, name);
     const { mtimeNs, ctimeNs } = fs.statSync(file, { bigint: true });
@@ -39,22 +39,26 @@ function listing(dir: string): string[] {
 }
 
 /** Runs one random operation, and returns its result or its error code. */
-function step(fileSystem: FileSystem, dir: string, random: (below: number) => number): string {
+function runRandomOperation(
+  fileSystem: FileSystem,
+  dir: string,
+  random: (below: number) => number,
+): string {
   const at = (name: string) => path.join(dir, name);
-  const one = at(NAMES[random(NAMES.length)]!);
+  const target = at(NAMES[random(NAMES.length)]!);
   const other = at(NAMES[random(NAMES.length)]!);
   // Remove and rename rarely, so that the base files exist long enough to be modified.
   const kind = random(12) === 0 ? random(2) : 2 + random(6);
   const position = random(24_000);
   const bytes = new Uint8Array(random(9000)).fill(random(256));
   try {
-    if (kind === 0) fileSystem.removeSync(one);
-    else if (kind === 1) fileSystem.renameSync(one, other);
-    else if (kind === 2) return Buffer.from(fileSystem.readFileSync(one)).toString("latin1");
-    else if (kind === 3) return `${fileSystem.listSync(dir)} ${fileSystem.existsSync(one)}`;
+    if (kind === 0) fileSystem.removeSync(target);
+    else if (kind === 1) fileSystem.renameSync(target, other);
+    else if (kind === 2) return Buffer.from(fileSystem.readFileSync(target)).toString("latin1");
+    else if (kind === 3) return `${fileSystem.listSync(dir)} ${fileSystem.existsSync(target)}`;
     else {
       const mode = (["read", "write", "create"] as const)[kind % 3]!;
-      const file = fileSystem.openSync(one, kind > 5 ? "write" : mode);
+      const file = fileSystem.openSync(target, kind > 5 ? "write" : mode);
       try {
         if (kind === 6) file.writeSync(bytes, 0, bytes.length, position);
         else if (kind === 7) file.truncateSync(position);
@@ -79,19 +83,21 @@ const SEEDS = Array.from({ length: 20 }, (_, i) => i + 1);
 
 test.each(SEEDS)("random operations give the same results as on a disk, seed %i", (seed) => {
   const real = path.join(root, `real-${seed}`);
-  const under = path.join(root, `under-${seed}`);
+  const base = path.join(root, `under-${seed}`);
   makeFolder(real, seed);
-  makeFolder(under, seed);
-  const before = listing(under);
+  makeFolder(base, seed);
+  const before = describeFiles(base);
   const overlay = new OverlayFileSystem(nodeFileSystem);
-  const left = seeded(seed + 100);
-  const right = seeded(seed + 100);
+  const left = createXorshift(seed + 100);
+  const right = createXorshift(seed + 100);
   for (let i = 0; i < 200; i++) {
-    const expected = step(nodeFileSystem, real, left);
-    expect(step(overlay, under, right) === expected, `seed ${seed}, step ${i}`).toBe(true);
+    const expected = runRandomOperation(nodeFileSystem, real, left);
+    expect(runRandomOperation(overlay, base, right) === expected, `seed ${seed}, step ${i}`).toBe(
+      true,
+    );
   }
   overlay.close();
-  expect(listing(under)).toEqual(before);
+  expect(describeFiles(base)).toEqual(before);
 });
 
 test("listChanges reports what the changes would do to the folder", async () => {

@@ -21,9 +21,9 @@ afterEach(() => {
   fs.rmSync(dir, { recursive: true });
 });
 
-const modeOf = (name: string) => fs.statSync(name).mode & 0o777;
+const getMode = (name: string) => fs.statSync(name).mode & 0o777;
 
-function failing(code: string): () => never {
+function createFailingCall(code: string): () => never {
   return () => {
     throw Object.assign(new Error(`${code}: injected`), { code });
   };
@@ -41,8 +41,8 @@ describe("a failure", () => {
       fs.writeFileSync(file, "old");
       const real = fs[call] as (...given: unknown[]) => unknown;
       vi.spyOn(fs, call).mockImplementation((...given: unknown[]) => {
-        const isOfTarget = call === "openSync" && given[0] === file;
-        return (isOfTarget ? real(...given) : failing(cause)()) as never;
+        const isTargetFile = call === "openSync" && given[0] === file;
+        return (isTargetFile ? real(...given) : createFailingCall(cause)()) as never;
       });
       let thrown: unknown;
       try {
@@ -60,7 +60,7 @@ describe("a failure", () => {
   }
 
   test("to sync the folder is ignored, since some file systems do not support it", () => {
-    vi.spyOn(nodeFileSystem, "syncDirSync").mockImplementation(failing("EINVAL"));
+    vi.spyOn(nodeFileSystem, "syncDirSync").mockImplementation(createFailingCall("EINVAL"));
     saveFile(file, "new");
     expect(fs.readFileSync(file, "utf8")).toBe("new");
   });
@@ -69,7 +69,7 @@ describe("a failure", () => {
 test("unchanged content is not rewritten, so saving succeeds even if writing would fail", () => {
   fs.writeFileSync(file, "größer");
   const { ino, mtimeMs } = fs.statSync(file);
-  vi.spyOn(fs, "renameSync").mockImplementation(failing("EIO"));
+  vi.spyOn(fs, "renameSync").mockImplementation(createFailingCall("EIO"));
   saveFile(file, "größer");
   expect(fs.statSync(file)).toMatchObject({ ino, mtimeMs });
   expect(() => saveFile(file, "grösser")).toThrow("EIO");
@@ -82,7 +82,7 @@ test.each([
   fs.writeFileSync(file, "old and longer");
   const real = fs[call] as (...given: unknown[]) => unknown;
   vi.spyOn(fs, call).mockImplementation((...given: unknown[]) => {
-    return (given[0] === file ? real(...given) : failing(code)()) as never;
+    return (given[0] === file ? real(...given) : createFailingCall(code)()) as never;
   });
   saveFile(file, "new");
   vi.restoreAllMocks();
@@ -94,13 +94,13 @@ test("permissions are preserved, or set to the requested mode", () => {
   fs.writeFileSync(file, "old");
   fs.chmodSync(file, 0o664);
   saveFile(file, "new");
-  expect(modeOf(file)).toBe(0o664);
+  expect(getMode(file)).toBe(0o664);
   const plain = path.join(dir, "plain");
   fs.writeFileSync(plain, "");
   saveFile(path.join(dir, "new"), "new");
-  expect(modeOf(path.join(dir, "new")), "the default mode of a new file").toBe(modeOf(plain));
+  expect(getMode(path.join(dir, "new")), "the default mode of a new file").toBe(getMode(plain));
   saveFile(path.join(dir, "key.pem"), "secret", 0o600);
-  expect(modeOf(path.join(dir, "key.pem"))).toBe(0o600);
+  expect(getMode(path.join(dir, "key.pem"))).toBe(0o600);
 });
 
 test("a symlink is kept, and its target is created or replaced", () => {
@@ -118,7 +118,7 @@ test("saveDerivedFile replaces a file atomically, without syncing", () => {
   const syncs = [vi.spyOn(fs, "fsyncSync"), vi.spyOn(fs, "fdatasyncSync")];
   for (const text of ["one", "two"]) saveDerivedFile(file, text);
   expect(syncs.map(({ mock }) => mock.calls.length)).toEqual([0, 0]);
-  vi.spyOn(fs, "writeSync").mockImplementation(failing("ENOSPC"));
+  vi.spyOn(fs, "writeSync").mockImplementation(createFailingCall("ENOSPC"));
   expect(() => saveDerivedFile(file, "three")).toThrow(file);
   vi.restoreAllMocks();
   expect(fs.readFileSync(file, "utf8")).toBe("two");
@@ -131,7 +131,7 @@ test("saveDerivedFile removes a partly written new file", () => {
   const real = fs.writeFileSync;
   vi.spyOn(fs, "writeFileSync").mockImplementation((to) => {
     real(to, "ha");
-    return failing("ENOSPC")();
+    return createFailingCall("ENOSPC")();
   });
   expect(() => saveDerivedFile(file, "half")).toThrow(file);
   expect(fs.readdirSync(dir)).toEqual([]);
@@ -148,8 +148,8 @@ test("saving to /dev/stdout works with a pipe and with redirected output", () =>
   const module = JSON.stringify(path.resolve("engines/storage/save-file.ts"));
   const program = `import { saveFile } from ${module}; saveFile("/dev/stdout", "results");`;
   const run = (script: string) => {
-    const words = ["-c", script, "sh", process.execPath, "--input-type=module", "--eval", program];
-    return execFileSync("sh", words, { cwd: dir, encoding: "utf8" });
+    const args = ["-c", script, "sh", process.execPath, "--input-type=module", "--eval", program];
+    return execFileSync("sh", args, { cwd: dir, encoding: "utf8" });
   };
   expect(run('"$@" | cat')).toBe("results");
   run('{ "$@"; printf " and more"; } >> result.json');

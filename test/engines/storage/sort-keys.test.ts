@@ -25,9 +25,9 @@ const SHAPES: Readonly<Record<string, (random: Random) => string>> = {
     random.nextBelow(256).toString(2).replaceAll("0", "\0"),
 };
 
-test.each(Object.entries(SHAPES))("sorts %s", (_name, keyOf) => {
+test.each(Object.entries(SHAPES))("sorts %s", (_name, createKey) => {
   const random = new Random(7);
-  const keys = Array.from({ length: COUNT }, () => Buffer.from(keyOf(random)));
+  const keys = Array.from({ length: COUNT }, () => Buffer.from(createKey(random)));
   const compareEntries = (left: number, right: number) => {
     return compareKeys(keys[left]!, keys[right]!) || right - left;
   };

@@ -3,7 +3,7 @@
 
 import { describe, expect, it } from "vitest";
 import { type IndexSnapshot, VersionedIndex } from "../../../engines/storage/versioned-index.ts";
-import { seeded } from "../support/stores.ts";
+import { createXorshift } from "../support/stores.ts";
 
 describe("VersionedIndex", () => {
   it("matches copies of a Map across random changes, commits, rollbacks and snapshots", () => {
@@ -12,7 +12,7 @@ describe("VersionedIndex", () => {
 });
 
 function runRandom(seed: number): void {
-  const random = seeded(seed);
+  const random = createXorshift(seed);
   const versions = new VersionedIndex();
   const ids = Array.from({ length: 12 }, (_, i) => versions.index.insert(new Uint8Array([i])));
   let committed = new Map<number, number>();
@@ -43,8 +43,9 @@ function runRandom(seed: number): void {
       for (const known of ids) {
         versions.read(known, snapshot);
         // Compare directly, because a million `expect` calls would dominate the run time.
-        const due = state.get(known) ?? 0;
-        if (versions.a !== due) expect(versions.a, `seed ${seed}, step ${step}`).toBe(due);
+        const expected = state.get(known) ?? 0;
+        if (versions.a !== expected)
+          expect(versions.a, `seed ${seed}, step ${step}`).toBe(expected);
       }
     }
   }

@@ -10,20 +10,26 @@ import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { checksumWords, createRecordBuffer } from "../../../engines/storage/record.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { type Files, MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { type OpenOptions, OWN_ENGINES, open, smallFiles, stride } from "../support/stores.ts";
+import {
+  getSampleStride,
+  getSmallFileSettings,
+  type OpenOptions,
+  OWN_ENGINES,
+  open,
+} from "../support/stores.ts";
 import {
   buildTinyStore,
+  checkDamagedStore,
   expectSameFiles,
-  judge,
   STORE_DIR,
   type TinyStore,
 } from "../support/tiny-store.ts";
 
 const COUNT = 20;
-const MARK = path.join(STORE_DIR, "ENGINE");
+const MARKER_PATH = path.join(STORE_DIR, "ENGINE");
 
 /** Opens the files and returns the error, which must be an EngineError. No file may change. */
-async function refusal(
+async function expectOpenToFail(
   module: EngineModule,
   files: Files,
   what: string,
@@ -32,7 +38,11 @@ async function refusal(
   const fileSystem = new MemoryFileSystem(files);
   let error: unknown;
   try {
-    await open(module, STORE_DIR, { fileSystem, settings: smallFiles(module), ...options });
+    await open(module, STORE_DIR, {
+      fileSystem,
+      settings: getSmallFileSettings(module),
+      ...options,
+    });
   } catch (thrown) {
     error = thrown;
   }
@@ -44,7 +54,7 @@ async function refusal(
   return error as EngineError;
 }
 
-function textOf(bytes: Uint8Array): string {
+function decodeText(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
@@ -65,22 +75,26 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
 
   it.each(["4", "10", "4294967296"])("a folder with format %s", async (format) => {
     const { files } = await build(true);
-    const mark = `ringbench-engine ${module.name} ${format}\n`;
-    const newer = new Map(files).set(MARK, new TextEncoder().encode(mark));
-    const error = await refusal(module, newer, `format ${format}`);
-    expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARK, offset: 0 });
+    const marker = `ringbench-engine ${module.name} ${format}\n`;
+    const newer = new Map(files).set(MARKER_PATH, new TextEncoder().encode(marker));
+    const error = await expectOpenToFail(module, newer, `format ${format}`);
+    expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARKER_PATH, offset: 0 });
     expect(error.message).toContain(STORE_DIR);
     expect(error.message).toContain(`format ${format}`);
   });
 
   it("a marker file with any bit flipped, as corruption", async () => {
     const { files } = await build(true);
-    const mark = files.get(MARK)!;
-    for (let bit = 0; bit < 8 * mark.length; bit += stride(7)) {
-      const changed = mark.slice();
+    const marker = files.get(MARKER_PATH)!;
+    for (let bit = 0; bit < 8 * marker.length; bit += getSampleStride(7)) {
+      const changed = marker.slice();
       changed[bit >> 3]! ^= 1 << (bit % 8);
-      const error = await refusal(module, new Map(files).set(MARK, changed), `bit ${bit}`);
-      expect(error, `bit ${bit}`).toMatchObject({ code: "ENGINE_CORRUPTION", file: MARK });
+      const error = await expectOpenToFail(
+        module,
+        new Map(files).set(MARKER_PATH, changed),
+        `bit ${bit}`,
+      );
+      expect(error, `bit ${bit}`).toMatchObject({ code: "ENGINE_CORRUPTION", file: MARKER_PATH });
     }
   });
 
@@ -92,7 +106,7 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
       for (const log of logs) {
         const changed = withLogFormat(store.files.get(log)!, 2);
         const files = new Map(store.files).set(log, changed);
-        const error = await refusal(module, files, `${log} of format 2`);
+        const error = await expectOpenToFail(module, files, `${log} of format 2`);
         expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"]).toContain(error.code);
         expect(error).toMatchObject({ file: log, offset: 4 });
         expect(error.message).toContain("format 2");
@@ -103,11 +117,11 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
   it("a manifest with a newer format", async () => {
     const { files } = await build(true);
     const manifest = path.join(STORE_DIR, "MANIFEST");
-    const changed = textOf(files.get(manifest)!).replace(
+    const changed = decodeText(files.get(manifest)!).replace(
       "ringbench-manifest 1",
       "ringbench-manifest 2",
     );
-    const error = await refusal(
+    const error = await expectOpenToFail(
       module,
       new Map(files).set(manifest, new TextEncoder().encode(changed)),
       "a manifest of format 2",
@@ -125,13 +139,13 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
         files.delete(missing);
         const what = `without ${path.basename(missing)}`;
         if (missing.endsWith(".hint")) {
-          expect((await judge(store, files, what)).outcome, what).toBe("right");
+          expect((await checkDamagedStore(store, files, what)).outcome, what).toBe("right");
           continue;
         }
-        const error = await refusal(module, files, what);
-        const isMark = missing === MARK;
-        expect(error.code, what).toBe(isMark ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
-        if (isMark)
+        const error = await expectOpenToFail(module, files, what);
+        const isMarker = missing === MARKER_PATH;
+        expect(error.code, what).toBe(isMarker ? "ENGINE_WRONG_FOLDER" : "ENGINE_CORRUPTION");
+        if (isMarker)
           expect(files.has(error.file!), `${what}: the error must name an existing file`).toBe(
             true,
           );
@@ -147,7 +161,7 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
       for (const emptied of store.files.keys()) {
         const files = new Map(store.files).set(emptied, new Uint8Array(0));
         const what = `${path.basename(emptied)} emptied`;
-        const { outcome, error } = await judge(store, files, what);
+        const { outcome, error } = await checkDamagedStore(store, files, what);
         if (emptied.endsWith(".hint") && outcome === "right") continue;
         expect(outcome, what).toBe("refused at open");
         expect(error!.file, what).toBe(emptied);
@@ -157,29 +171,34 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
 
   it("settings that are out of range, of the wrong type, or unknown", async () => {
     const { files } = await build(true);
-    for (const name of Object.keys(smallFiles(module))) {
+    for (const name of Object.keys(getSmallFileSettings(module))) {
       for (const value of [-1, 0.5, Number.NaN, Number.POSITIVE_INFINITY, 2 ** 53, "many", true]) {
-        const settings = { ...smallFiles(module), [name]: value };
+        const settings = { ...getSmallFileSettings(module), [name]: value };
         const what = `${name} ${value}`;
-        const error = await refusal(module, files, what, { settings });
+        const error = await expectOpenToFail(module, files, what, { settings });
         expect(error.code, what).toBe("ENGINE_OPTION");
         expect(error.message, what).toContain(name);
         expect(error.message, what).toContain(String(value));
       }
     }
-    const unknown = await refusal(module, files, "unknown", { settings: { segmentSize: 1 } });
+    const unknown = await expectOpenToFail(module, files, "unknown", {
+      settings: { segmentSize: 1 },
+    });
     expect(unknown.code).toBe("ENGINE_OPTION");
-    for (const name of Object.keys(smallFiles(module))) expect(unknown.message).toContain(name);
-    const nothing = await refusal(module, new Map(), "unknown", { settings: { segmentSize: 1 } });
-    expect(nothing.code, "invalid options must not create a folder").toBe("ENGINE_OPTION");
+    for (const name of Object.keys(getSmallFileSettings(module)))
+      expect(unknown.message).toContain(name);
+    const withoutStore = await expectOpenToFail(module, new Map(), "unknown", {
+      settings: { segmentSize: 1 },
+    });
+    expect(withoutStore.code, "invalid options must not create a folder").toBe("ENGINE_OPTION");
   });
 
   it("a folder written by another of ringbench's engines", async () => {
     const { files } = await build(true);
-    for (const other of OWN_ENGINES.filter((one) => one !== module)) {
-      const settings = smallFiles(other);
-      const error = await refusal(other, files, `opened as ${other.name}`, { settings });
-      expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARK });
+    for (const other of OWN_ENGINES.filter((candidate) => candidate !== module)) {
+      const settings = getSmallFileSettings(other);
+      const error = await expectOpenToFail(other, files, `opened as ${other.name}`, { settings });
+      expect(error).toMatchObject({ code: "ENGINE_WRONG_FOLDER", file: MARKER_PATH });
       expect(error.message).toContain(module.name);
       expect(error.message).toContain(other.name);
     }
@@ -196,7 +215,7 @@ describe.each(OWN_ENGINES)("$name, when the disk fails during open,", (module) =
           const what = `${module.name}, ${code} at operation ${failAt}, closed ${clean}`;
           const memory = new MemoryFileSystem(store.files);
           const fileSystem = new FaultyFileSystem({ failAt, code, partial: 0.5 }, memory);
-          const options = { fileSystem, settings: smallFiles(module) };
+          const options = { fileSystem, settings: getSmallFileSettings(module) };
           const opening = open(module, STORE_DIR, options).then(
             (engine) => engine.close(),
             (error: unknown) => error,
@@ -210,7 +229,9 @@ describe.each(OWN_ENGINES)("$name, when the disk fails during open,", (module) =
           }
           expect(fileSystem.openFiles, `${what}: files left open`).toBe(0);
           memory.lockSync(STORE_DIR).release();
-          expect((await judge(store, memory.files(), what)).outcome, what).toBe("right");
+          expect((await checkDamagedStore(store, memory.files(), what)).outcome, what).toBe(
+            "right",
+          );
           if (fileSystem.operations < failAt) break;
         }
       }

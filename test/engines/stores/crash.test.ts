@@ -14,12 +14,12 @@ import { Random } from "../../../workloads/random.ts";
 import type { Files } from "../support/memory-filesystem.ts";
 import {
   bytes,
-  contents,
+  createXorshift,
+  getSampleStride,
+  getSmallFileSettings,
   OWN_ENGINES,
   open,
-  seeded,
-  smallFiles,
-  stride,
+  readContents,
 } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
@@ -32,8 +32,8 @@ interface Progress {
 }
 
 /** Runs overwrites, deletes and batches that span several files, with compactions in between. */
-async function run(engine: Engine, progress: Progress): Promise<void> {
-  const random = seeded(7);
+async function runWorkload(engine: Engine, progress: Progress): Promise<void> {
+  const random = createXorshift(7);
   for (let step = 0; step < 60; step++) {
     const next = new Map(progress.states.at(-1));
     const key = `key${random(12)}`;
@@ -63,11 +63,11 @@ async function run(engine: Engine, progress: Progress): Promise<void> {
 }
 
 /** `torn` is a power loss after which arbitrary pieces of the unsynced data survive. */
-type End = "kill" | "power loss" | "torn";
+type CrashKind = "kill" | "power loss" | "torn";
 
-function leave(disk: MemoryDisk, end: End, seed: number): Files {
-  if (end === "kill") disk.kill();
-  else disk.losePower(end === "torn" ? new Random(seed) : undefined);
+function crashDisk(disk: MemoryDisk, crashKind: CrashKind, seed: number): Files {
+  if (crashKind === "kill") disk.kill();
+  else disk.losePower(crashKind === "torn" ? new Random(seed) : undefined);
   return disk.files();
 }
 
@@ -82,23 +82,23 @@ async function crashAt(
   module: EngineModule,
   durability: Durability,
   operation: number,
-  end: End,
+  crashKind: CrashKind,
 ): Promise<Crash> {
   const disk = new MemoryDisk();
   disk.crashAt(operation, operation === NEVER ? 0 : (operation % 4) * 0.3);
   const fileSystem = disk.mount();
   const progress: Progress = { states: [new Map()], acknowledged: 0 };
   try {
-    const settings = smallFiles(module);
+    const settings = getSmallFileSettings(module);
     const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
-    await run(engine, progress);
+    await runWorkload(engine, progress);
     await engine.close();
   } catch (error) {
     if (!disk.hasCrashed) throw error;
   }
   const operations = disk.hasCrashed ? undefined : disk.operations;
   const seed = operation === NEVER ? 0 : operation;
-  return { files: leave(disk, end, seed), progress, operations };
+  return { files: crashDisk(disk, crashKind, seed), progress, operations };
 }
 
 /**
@@ -111,25 +111,25 @@ async function expectPrefix(
   { files, progress }: Crash,
   what: string,
 ): Promise<Map<string, string>> {
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const fileSystem = new MemoryDisk(files).mount();
   const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
-  const found = await contents(engine);
-  const matches = progress.states.findLastIndex((state) => sameContent(state, found));
-  expect(matches, `${what}: not a prefix`).toBeGreaterThanOrEqual(0);
-  const promised = durability === "memory" ? 0 : progress.acknowledged;
-  expect(matches, `${what}: acknowledged writes are missing`).toBeGreaterThanOrEqual(promised);
+  const found = await readContents(engine);
+  const stateIndex = progress.states.findLastIndex((state) => hasSameContents(state, found));
+  expect(stateIndex, `${what}: not a prefix`).toBeGreaterThanOrEqual(0);
+  const guaranteed = durability === "memory" ? 0 : progress.acknowledged;
+  expect(stateIndex, `${what}: acknowledged writes are missing`).toBeGreaterThanOrEqual(guaranteed);
   expect((await engine.verify()).problems, what).toEqual([]);
   expectNoOrphans(fileSystem, what);
   await engine.put(bytes("after"), bytes("crash"));
   await engine.close();
-  const again = await open(module, STORE_DIR, { durability, fileSystem, settings });
-  expect(await contents(again), what).toEqual(new Map(found).set("after", "crash"));
-  await again.close();
+  const reopened = await open(module, STORE_DIR, { durability, fileSystem, settings });
+  expect(await readContents(reopened), what).toEqual(new Map(found).set("after", "crash"));
+  await reopened.close();
   return found;
 }
 
-function sameContent(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
+function hasSameContents(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
   if (a.size !== b.size) return false;
   for (const [key, value] of a) if (b.get(key) !== value) return false;
   return true;
@@ -148,7 +148,7 @@ function expectNoOrphans(fileSystem: FileSystem, what: string): void {
 describe.each(OWN_ENGINES)("$name", (module) => {
   // The last column is the stride of a normal run. The strides differ so that the rows, which
   // mostly perform the same operations, crash at different points.
-  it.each<[Durability, End, number]>([
+  it.each<[Durability, CrashKind, number]>([
     ["memory", "kill", 17],
     ["os", "kill", 11],
     ["group", "kill", 19],
@@ -159,34 +159,39 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     ["sync", "torn", 15],
   ])(
     "at %s, keeps a prefix with all acknowledged writes after a crash (%s) at any operation",
-    async (durability, end, everyday) => {
-      const { operations } = await crashAt(module, durability, NEVER, end);
+    async (durability, crashKind, defaultStride) => {
+      const { operations } = await crashAt(module, durability, NEVER, crashKind);
       expect(operations).toBeGreaterThan(30);
-      for (let operation = 1; operation <= operations!; operation += stride(everyday)) {
-        const what = `${module.name} at ${durability}, ${end} at operation ${operation}`;
-        const crash = await crashAt(module, durability, operation, end);
+      for (
+        let operation = 1;
+        operation <= operations!;
+        operation += getSampleStride(defaultStride)
+      ) {
+        const what = `${module.name} at ${durability}, ${crashKind} at operation ${operation}`;
+        const crash = await crashAt(module, durability, operation, crashKind);
         await expectPrefix(module, durability, crash, what);
       }
     },
   );
 
-  it.each<[Durability, End]>([
+  it.each<[Durability, CrashKind]>([
     ["os", "kill"],
     ["group", "power loss"],
     ["group", "torn"],
   ])(
     "at %s, recovers the same data if recovery itself crashes (%s) at any operation",
-    async (durability, end) => {
-      const { operations } = await crashAt(module, durability, NEVER, end);
-      const settings = smallFiles(module);
-      let second = 0;
-      for (let operation = 1; operation <= operations!; operation += stride(61)) {
-        const crash = await crashAt(module, durability, operation, end);
-        const once = `${module.name} at ${durability}, ${end} at operation ${operation}`;
-        const found = await expectPrefix(module, durability, crash, once);
+    async (durability, crashKind) => {
+      const { operations } = await crashAt(module, durability, NEVER, crashKind);
+      const settings = getSmallFileSettings(module);
+      let recoveryCrashes = 0;
+      for (let operation = 1; operation <= operations!; operation += getSampleStride(61)) {
+        const crash = await crashAt(module, durability, operation, crashKind);
+        const firstCrash =
+          `${module.name} at ${durability}, ${crashKind} at ` + `operation ${operation}`;
+        const found = await expectPrefix(module, durability, crash, firstCrash);
         let { files } = crash;
         for (let at = 1; ; at++) {
-          const what = `${once}, then at operation ${at} of recovery`;
+          const what = `${firstCrash}, then at operation ${at} of recovery`;
           // Each crash starts from the files left by the previous one, as in a crash loop.
           const disk = new MemoryDisk(files);
           disk.crashAt(at, (at % 3) * 0.4);
@@ -197,15 +202,16 @@ describe.each(OWN_ENGINES)("$name", (module) => {
             if (!disk.hasCrashed) throw new Error(`${what}: ${error}`, { cause: error });
           }
           if (!disk.hasCrashed) break;
-          second++;
-          files = leave(disk, end, operation * 1000 + at);
-          const again = await expectPrefix(module, durability, { ...crash, files }, what);
-          expect(sameContent(again, found), `${what}: differs from an uninterrupted recovery`).toBe(
-            true,
-          );
+          recoveryCrashes++;
+          files = crashDisk(disk, crashKind, operation * 1000 + at);
+          const reopened = await expectPrefix(module, durability, { ...crash, files }, what);
+          expect(
+            hasSameContents(reopened, found),
+            `${what}: differs from an uninterrupted recovery`,
+          ).toBe(true);
         }
       }
-      expect(second).toBeGreaterThan(10);
+      expect(recoveryCrashes).toBeGreaterThan(10);
     },
   );
 
@@ -214,15 +220,15 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     async (durability) => {
       const disk = new MemoryDisk();
       const fileSystem = disk.mount();
-      const settings = smallFiles(module);
+      const settings = getSmallFileSettings(module);
       const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
       for (let i = 0; i < 100; i++) await engine.put(bytes(`key${i}`), bytes("v".repeat(3000)));
       await engine.flush();
       disk.losePower();
-      const left = { durability, fileSystem: disk.mount(), settings };
-      const again = await open(module, STORE_DIR, left);
-      expect((await contents(again)).size).toBe(100);
-      await again.close();
+      const reopenOptions = { durability, fileSystem: disk.mount(), settings };
+      const reopened = await open(module, STORE_DIR, reopenOptions);
+      expect((await readContents(reopened)).size).toBe(100);
+      await reopened.close();
     },
   );
 });

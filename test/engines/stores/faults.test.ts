@@ -8,7 +8,14 @@ import { EngineError } from "../../../engines/errors.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles, stride } from "../support/stores.ts";
+import {
+  bytes,
+  getSampleStride,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+} from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 
 const WRITES = 40;
@@ -20,7 +27,7 @@ async function runWithFault(
   writeGrouping: "one" | "tick",
   fileSystem: FaultyFileSystem,
 ): Promise<{ acknowledged: Map<string, string>; codes: string[] }> {
-  const options = { durability, writeGrouping, fileSystem, settings: smallFiles(module) };
+  const options = { durability, writeGrouping, fileSystem, settings: getSmallFileSettings(module) };
   const engine = await open(module, STORE_DIR, options);
   const acknowledged = new Map<string, string>();
   const codes: string[] = [];
@@ -37,20 +44,20 @@ async function runWithFault(
       expect(result.reason, String(result.reason)).toBeInstanceOf(EngineError);
       codes.push((result.reason as EngineError).code);
     }
-    expect(await contents(engine), "failed writes must not be visible").toEqual(acknowledged);
+    expect(await readContents(engine), "failed writes must not be visible").toEqual(acknowledged);
   }
   await engine.close().catch((error: EngineError) => codes.push(error.code));
-  fileSystem.bury();
+  fileSystem.simulateExit();
   return { acknowledged, codes };
 }
 
-async function reopened(
+async function readAfterReopening(
   module: EngineModule,
   fileSystem: FileSystem,
 ): Promise<Map<string, string>> {
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, STORE_DIR, { fileSystem, settings });
-  const found = await contents(engine);
+  const found = await readContents(engine);
   await engine.close();
   return found;
 }
@@ -64,17 +71,17 @@ describe.each(OWN_ENGINES)("$name with a full disk", (module) => {
   ])(
     "at %s, grouping %s: fails one write, keeps the others, and continues",
     async (level, grouping) => {
-      let refusals = 0;
-      for (let failAt = 8; failAt < 70; failAt += stride(5)) {
+      let failures = 0;
+      for (let failAt = 8; failAt < 70; failAt += getSampleStride(5)) {
         const memory = new MemoryFileSystem();
         const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
         const fileSystem = new FaultyFileSystem(fault, memory);
         const { acknowledged, codes } = await runWithFault(module, level, grouping, fileSystem);
         for (const code of codes) expect(code).toBe("ENGINE_NO_SPACE");
-        refusals += codes.length;
-        expect(await reopened(module, memory), `write ${failAt}`).toEqual(acknowledged);
+        failures += codes.length;
+        expect(await readAfterReopening(module, memory), `write ${failAt}`).toEqual(acknowledged);
       }
-      expect(refusals).toBeGreaterThan(0);
+      expect(failures).toBeGreaterThan(0);
     },
   );
 });
@@ -85,7 +92,7 @@ describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
     async (level) => {
       const memory = new MemoryFileSystem();
       const fileSystem = new FaultyFileSystem({ failAt: 6, code: "EIO", only: "sync" }, memory);
-      const options = { durability: level, fileSystem, settings: smallFiles(module) };
+      const options = { durability: level, fileSystem, settings: getSmallFileSettings(module) };
       const engine = await open(module, STORE_DIR, options);
       const codes: string[] = [];
       const acknowledged = new Map<string, string>();
@@ -107,8 +114,8 @@ describe.each(OWN_ENGINES)("$name when a sync fails", (module) => {
         expect(await engine.get(bytes(key))).toEqual(bytes(value));
       }
       await engine.close().catch(() => {});
-      fileSystem.bury();
-      const found = await reopened(module, memory);
+      fileSystem.simulateExit();
+      const found = await readAfterReopening(module, memory);
       for (const [key, value] of acknowledged) expect(found.get(key)).toBe(value);
     },
   );
@@ -119,11 +126,14 @@ describe.each(OWN_ENGINES)("$name when a single file operation fails", (module) 
     let failures = 0;
     let readOnly = 0;
     let operations = 60;
-    for (let failAt = 20; failAt <= operations; failAt += stride(3)) {
+    for (let failAt = 20; failAt <= operations; failAt += getSampleStride(3)) {
       const memory = new MemoryFileSystem();
       const code = failAt % 4 < 2 ? "ENOSPC" : "EIO";
       const fileSystem = new FaultyFileSystem({ failAt, code, partial: 0.5 }, memory);
-      const engine = await open(module, STORE_DIR, { fileSystem, settings: smallFiles(module) });
+      const engine = await open(module, STORE_DIR, {
+        fileSystem,
+        settings: getSmallFileSettings(module),
+      });
       const acknowledged = new Map<string, string>();
       const attempt = async (run: () => void | Promise<void>, done: () => void) => {
         try {
@@ -157,11 +167,13 @@ describe.each(OWN_ENGINES)("$name when a single file operation fails", (module) 
         }
       }
       const what = `${module.name}, operation ${failAt}, ${code}`;
-      expect(await contents(engine), what).toEqual(acknowledged);
+      expect(await readContents(engine), what).toEqual(acknowledged);
       await engine.close().catch((error) => expect(error, what).toBeInstanceOf(EngineError));
       operations = Math.max(operations, fileSystem.operations);
-      fileSystem.bury();
-      expect(await reopened(module, memory), `${what}: after reopening`).toEqual(acknowledged);
+      fileSystem.simulateExit();
+      expect(await readAfterReopening(module, memory), `${what}: after reopening`).toEqual(
+        acknowledged,
+      );
     }
     expect(failures).toBeGreaterThan(10);
     expect(readOnly, "a failed folder sync must make the store read-only").toBeGreaterThan(0);
@@ -170,7 +182,7 @@ describe.each(OWN_ENGINES)("$name when a single file operation fails", (module) 
 
 describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
   it("reports the error, releases all files, and reopens with a prefix", async () => {
-    const settings = smallFiles(module);
+    const settings = getSmallFileSettings(module);
     const memory = new MemoryFileSystem();
     const options = { durability: "memory", settings } as const;
     const first = await open(module, STORE_DIR, { ...options, fileSystem: memory });
@@ -182,9 +194,9 @@ describe.each(OWN_ENGINES)("$name closed on a full disk", (module) => {
     fileSystem.failNext("write", "ENOSPC");
     await expect(engine.close()).rejects.toMatchObject({ code: "ENGINE_NO_SPACE" });
     expect(fileSystem.openFiles).toBe(0);
-    const again = await open(module, STORE_DIR, { ...options, fileSystem: memory });
-    expect([...(await contents(again)).keys()]).toEqual(["kept"]);
-    await again.close();
+    const reopenedEngine = await open(module, STORE_DIR, { ...options, fileSystem: memory });
+    expect([...(await readContents(reopenedEngine)).keys()]).toEqual(["kept"]);
+    await reopenedEngine.close();
   });
 });
 
@@ -192,7 +204,7 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
   it.each<Durability>(["memory", "os", "group", "sync"])(
     "at %s reports the error on every close, and releases all files",
     async (durability) => {
-      const settings = smallFiles(module);
+      const settings = getSmallFileSettings(module);
       const memory = new MemoryFileSystem();
       const first = await open(module, STORE_DIR, { durability, settings, fileSystem: memory });
       await first.put(bytes("kept"), bytes("value"));
@@ -216,12 +228,16 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
         await expect(close).rejects.toMatchObject({ code: "ENGINE_READ_ONLY" });
       }
       expect(fileSystem.openFiles).toBe(0);
-      const again = await open(module, STORE_DIR, { durability, settings, fileSystem: memory });
-      const found = [...(await contents(again)).keys()];
+      const reopenedEngine = await open(module, STORE_DIR, {
+        durability,
+        settings,
+        fileSystem: memory,
+      });
+      const found = [...(await readContents(reopenedEngine)).keys()];
       if (durability === "memory")
         expect(found, "the write whose loss close reported is absent").toEqual(["kept"]);
       else expect(found).toContain("kept");
-      await again.close();
+      await reopenedEngine.close();
     },
   );
 });

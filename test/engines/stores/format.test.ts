@@ -19,7 +19,7 @@ import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { inTempDir, text } from "../support/stores.ts";
 
 /** Returns the bytes of the first hex block in a Markdown file. */
-function exampleOf(page: string): Uint8Array {
+function readHexExample(page: string): Uint8Array {
   const markdown = fs.readFileSync(new URL(`../../../engines/${page}`, import.meta.url), "utf8");
   const block = /```hex\n([\s\S]*?)```/.exec(markdown)![1]!;
   const digits = block.replaceAll(/^[0-9a-f]{4} {2}/gm, "").replaceAll(/\s/g, "");
@@ -34,7 +34,7 @@ describe("FORMAT.md", () => {
     "the example in %s parses and re-encodes",
     async (page, fileId, durability, expected) => {
       await inTempDir(async (dir) => {
-        const content = exampleOf(page);
+        const content = readHexExample(page);
         const filePath = path.join(dir, "example.log");
         fs.writeFileSync(filePath, content);
         const file = new FaultyFileSystem().openSync(filePath, "write");
@@ -48,9 +48,9 @@ describe("FORMAT.md", () => {
           const kind = kindAt(buffer, at) as RecordKind;
           const sequence = sequenceAt(buffer, at);
           seen.push(`${kind} ${sequence} ${text(key)}=${text(value)}`);
-          const again = createRecordBuffer(64);
-          const length = encodeRecord(again, 0, fileId, offset, kind, 0, sequence, key, value);
-          expect(again.bytes.slice(0, length)).toEqual(content.slice(offset, offset + length));
+          const reencoded = createRecordBuffer(64);
+          const length = encodeRecord(reencoded, 0, fileId, offset, kind, 0, sequence, key, value);
+          expect(reencoded.bytes.slice(0, length)).toEqual(content.slice(offset, offset + length));
         });
         expect(seen).toEqual(expected);
         expect(result.end).toBe(content.length);

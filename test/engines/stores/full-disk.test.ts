@@ -7,29 +7,37 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { nodeFileSystem } from "../../../engines/storage/machine.ts";
-import { type Disk, memoryDisk, mountedDisk } from "../support/disk.ts";
-import { bytes, contents, OWN_ENGINES, open, seeded, smallFiles, text } from "../support/stores.ts";
+import { createSmallMemoryDisk, type Disk, mountSmallDisk } from "../support/disk.ts";
+import {
+  bytes,
+  createXorshift,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
 const SEED = 5;
 /** Files are at most 64 KiB, and the eighth of the disk that is freed must hold several of them. */
 const DISK_BYTES = 2 * 1024 * 1024;
 /** After this many rejected writes, the disk is considered full for every kind of write. */
-const REFUSALS = 40;
+const REJECTIONS_WHEN_FULL = 40;
 const WRITES_MAX = 20_000;
 const VALUE_BYTES_MAX = 6000;
 
 /** Incompressible text from which values are sliced. */
 const LETTERS = ((random) =>
   String.fromCharCode(...Array.from({ length: 2 * VALUE_BYTES_MAX }, () => 33 + random(94))))(
-  seeded(SEED),
+  createXorshift(SEED),
 );
 
 /** Writes to a store, and tracks the acknowledged writes. */
 class Writer {
   readonly engine: Engine;
   readonly acknowledged: Map<string, string>;
-  refusals = 0;
-  readonly #random = seeded(SEED);
+  rejections = 0;
+  readonly #random = createXorshift(SEED);
   #writes = 0;
 
   constructor(engine: Engine, acknowledged: Map<string, string>) {
@@ -72,7 +80,7 @@ class Writer {
     try {
       await call();
     } catch (error) {
-      this.refusals++;
+      this.rejections++;
       expect(error, String(error)).toBeInstanceOf(EngineError);
       expect((error as EngineError).code, String(error)).toBe("ENGINE_NO_SPACE");
       expect((error as EngineError).file, String(error)).toBeDefined();
@@ -84,13 +92,13 @@ class Writer {
   }
 
   async fill(): Promise<void> {
-    const end = this.refusals + REFUSALS;
-    while (this.refusals < end) await this.write();
+    const end = this.rejections + REJECTIONS_WHEN_FULL;
+    while (this.rejections < end) await this.write();
   }
 
   /** Asserts by scan and by get that the store holds exactly the acknowledged writes. */
   async check(what: string): Promise<void> {
-    const found = await contents(this.engine);
+    const found = await readContents(this.engine);
     expect([...found.keys()].sort(), what).toEqual([...this.acknowledged.keys()].sort());
     const wrong: string[] = [];
     for (const [key, value] of this.acknowledged) {
@@ -101,9 +109,9 @@ class Writer {
   }
 }
 
-async function fillAndGoOn(module: EngineModule, durability: Durability, disk: Disk) {
+async function fillDiskAndResume(module: EngineModule, durability: Durability, disk: Disk) {
   const { dir, fileSystem } = disk;
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const options = { durability, fileSystem, settings, cacheBytes: 256 * 1024 };
   const writer = new Writer(await open(module, dir, options), new Map());
   await writer.fill();
@@ -115,13 +123,13 @@ async function fillAndGoOn(module: EngineModule, durability: Durability, disk: D
   await writer.check("full, after trying to compact");
   await writer.fill();
   disk.free();
-  const before = writer.refusals;
+  const before = writer.rejections;
   for (let i = 0; i < 20; i++) await writer.write();
   // A worker thread may still report a failure from before the space was freed. The in-memory disk
   // uses no worker.
-  const late = disk.fileSystem === nodeFileSystem ? 1 : 0;
-  const refused = writer.refusals - before;
-  expect(refused, "writes rejected after space was freed").toBeLessThanOrEqual(late);
+  const lateFailuresMax = disk.fileSystem === nodeFileSystem ? 1 : 0;
+  const rejected = writer.rejections - before;
+  expect(rejected, "writes rejected after space was freed").toBeLessThanOrEqual(lateFailuresMax);
   await writer.check("after freeing space");
   await writer.fill();
   await writer.attempt(
@@ -139,25 +147,25 @@ async function fillAndGoOn(module: EngineModule, durability: Durability, disk: D
     disk.free();
     expect(await tryOpen(), "must open after space was freed").toBe(true);
   }
-  const again = new Writer(opened[0]!, writer.acknowledged);
-  await again.check("reopened");
-  await again.engine.close();
+  const reopened = new Writer(opened[0]!, writer.acknowledged);
+  await reopened.check("reopened");
+  await reopened.engine.close();
 }
 
 describe.each(OWN_ENGINES)("$name on a disk that fills up", (module) => {
   it.each<Durability>(["os", "group", "sync"])(
     "at %s, in memory: keeps all acknowledged writes, and resumes when space is freed",
-    (durability) => fillAndGoOn(module, durability, memoryDisk(DISK_BYTES)),
+    (durability) => fillDiskAndResume(module, durability, createSmallMemoryDisk(DISK_BYTES)),
   );
 
   it("behaves the same on a real tmpfs, if mounting is permitted", async () => {
-    const disk = mountedDisk(DISK_BYTES);
+    const disk = mountSmallDisk(DISK_BYTES);
     if (disk === undefined) {
       process.stdout.write("mounting is not permitted: a full disk was tested in memory only\n");
       return;
     }
     try {
-      await fillAndGoOn(module, "os", disk);
+      await fillDiskAndResume(module, "os", disk);
     } finally {
       disk.remove();
     }

@@ -6,8 +6,8 @@ import path from "node:path";
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";
 import type { Files } from "../support/memory-filesystem.ts";
-import { OWN_ENGINES, seeded } from "../support/stores.ts";
-import { buildTinyStore, judge, type TinyStore } from "../support/tiny-store.ts";
+import { createXorshift, OWN_ENGINES } from "../support/stores.ts";
+import { buildTinyStore, checkDamagedStore, type TinyStore } from "../support/tiny-store.ts";
 
 const COUNT = 30;
 const BLOCK_BYTES = process.env.RINGBENCH_NIGHTLY === "1" ? [512, 64] : [256];
@@ -18,7 +18,7 @@ const MODES: [Durability, boolean][] = [
   ["group", false],
 ];
 
-function replaced(store: TinyStore, name: string, content: Uint8Array): Files {
+function replaceFile(store: TinyStore, name: string, content: Uint8Array): Files {
   return new Map(store.files).set(name, content);
 }
 
@@ -29,7 +29,7 @@ function concat(...parts: readonly Uint8Array[]): Uint8Array {
 describe.each(OWN_ENGINES)("$name", (module) => {
   it.each(MODES)("at %s, closed %s: never reads appended bytes as data", async (level, clean) => {
     const store = await buildTinyStore(module, level, clean, COUNT);
-    const random = seeded(SEED);
+    const random = createXorshift(SEED);
     for (const [name, content] of store.files) {
       const junk = Uint8Array.from({ length: 700 }, () => random(256));
       const tails: [string, Uint8Array][] = [
@@ -42,12 +42,16 @@ describe.each(OWN_ENGINES)("$name", (module) => {
       ];
       for (const [tail, bytes] of tails) {
         const what = `${name} with ${tail} appended`;
-        const { outcome } = await judge(store, replaced(store, name, concat(content, bytes)), what);
+        const { outcome } = await checkDamagedStore(
+          store,
+          replaceFile(store, name, concat(content, bytes)),
+          what,
+        );
         expect(outcome, what).not.toBe("prefix");
         // A crash may leave a partial write or preallocated space after the data. Neither is
         // corruption.
-        const mayFollow = name === store.openFile && tail !== "its own bytes";
-        if (mayFollow) expect(outcome, what).toBe("right");
+        const isHarmless = name === store.openFile && tail !== "its own bytes";
+        if (isHarmless) expect(outcome, what).toBe("right");
       }
     }
   });
@@ -57,13 +61,13 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     async (level, clean) => {
       const store = await buildTinyStore(module, level, clean, COUNT);
       const names = [...store.files.keys()];
-      for (const one of names) {
-        for (const other of names.slice(names.indexOf(one) + 1)) {
-          const what = `${path.basename(one)} and ${path.basename(other)} swapped`;
+      for (const first of names) {
+        for (const other of names.slice(names.indexOf(first) + 1)) {
+          const what = `${path.basename(first)} and ${path.basename(other)} swapped`;
           const swapped = new Map(store.files)
-            .set(one, store.files.get(other)!)
-            .set(other, store.files.get(one)!);
-          expect((await judge(store, swapped, what)).outcome, what).not.toBe("prefix");
+            .set(first, store.files.get(other)!)
+            .set(other, store.files.get(first)!);
+          expect((await checkDamagedStore(store, swapped, what)).outcome, what).not.toBe("prefix");
         }
       }
     },
@@ -82,7 +86,11 @@ describe.each(OWN_ENGINES)("$name", (module) => {
                 `${name}, ${blockBytes} bytes from ${from} to ` + `${to} of ${content.length}`;
               const changed = content.slice();
               changed.copyWithin(to, from, from + blockBytes);
-              const { outcome } = await judge(store, replaced(store, name, changed), what);
+              const { outcome } = await checkDamagedStore(
+                store,
+                replaceFile(store, name, changed),
+                what,
+              );
               const nearEnd = name === store.openFile && to + 2 * blockBytes > content.length - 128;
               if (!nearEnd) expect(outcome, what).not.toBe("prefix");
             }
@@ -99,7 +107,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
       const foreign = other.files.get(name);
       if (foreign === undefined || foreign.length === content.length) continue;
       const what = `${name} of another store`;
-      const { outcome } = await judge(store, replaced(store, name, foreign), what);
+      const { outcome } = await checkDamagedStore(store, replaceFile(store, name, foreign), what);
       expect(outcome, what).toBe("refused at open");
     }
   });

@@ -18,7 +18,7 @@ export interface Disk {
   remove(): void;
 }
 
-export function memoryDisk(sizeBytes: number): Disk {
+export function createSmallMemoryDisk(sizeBytes: number): Disk {
   const disk = new MemoryDisk();
   disk.capacityBytes = (sizeBytes / 8) * 6;
   const free = () => {
@@ -28,7 +28,7 @@ export function memoryDisk(sizeBytes: number): Disk {
 }
 
 /** Mounts a tmpfs. Returns undefined if mounting is not permitted. */
-export function mountedDisk(sizeBytes: number): Disk | undefined {
+export function mountSmallDisk(sizeBytes: number): Disk | undefined {
   const mountPoint = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-disk-"));
   try {
     const options = ["-t", "tmpfs", "-o", `size=${sizeBytes}`, "tmpfs", mountPoint];

@@ -91,8 +91,8 @@ export class FaultyFileSystem implements FileSystem {
         return file.read(...args);
       },
       writeSync: (buffer, offset, length, position) => {
-        const half = Math.floor(length * partial);
-        this.step("write", () => file.writeSync(buffer, offset, half, position));
+        const partialLength = Math.floor(length * partial);
+        this.step("write", () => file.writeSync(buffer, offset, partialLength, position));
         file.writeSync(buffer, offset, length, position);
       },
       syncSync: () => this.step("sync"),
@@ -153,7 +153,7 @@ export class FaultyFileSystem implements FileSystem {
   }
 
   /** Closes all files and releases all locks, as the kernel does when a process exits. */
-  bury(): void {
+  simulateExit(): void {
     this.closeAll();
     for (const lock of this.#locks) lock.release();
   }

@@ -9,22 +9,22 @@ import { engineNames, loadEngine } from "../../../engines/registry.ts";
 import type { FileSystem } from "../../../engines/storage/filesystem.ts";
 import { FaultyFileSystem } from "./faulty-filesystem.ts";
 
-const NOT_OWN = new Set(["null", "leveldb", "rocksdb", "lmdb", "sqlite"]);
+const ADAPTERS_AND_NULL = new Set(["null", "leveldb", "rocksdb", "lmdb", "sqlite"]);
 
 /** Ringbench's own persistent engines: the registry without the native adapters and `null`. */
 export const OWN_ENGINES: readonly EngineModule[] = await Promise.all(
   engineNames()
-    .filter((name) => !NOT_OWN.has(name))
+    .filter((name) => !ADAPTERS_AND_NULL.has(name))
     .map(loadEngine),
 );
 
-export function isOwn(module: EngineModule): boolean {
-  return !NOT_OWN.has(module.name);
+export function isOwnEngine(module: EngineModule): boolean {
+  return !ADAPTERS_AND_NULL.has(module.name);
 }
 
 /** Returns the distance between the positions that a test tries: 1 in the nightly run. */
-export function stride(everyday: number): number {
-  return process.env.RINGBENCH_NIGHTLY === "1" ? 1 : everyday;
+export function getSampleStride(defaultStride: number): number {
+  return process.env.RINGBENCH_NIGHTLY === "1" ? 1 : defaultStride;
 }
 
 /**
@@ -70,7 +70,7 @@ const SMALL_FILES: Readonly<Record<string, EngineOptions["settings"]>> = {
 /**
  * Returns the smallest file sizes that the engine accepts, so that a small test has several files.
  */
-export function smallFiles(module: EngineModule): EngineOptions["settings"] {
+export function getSmallFileSettings(module: EngineModule): EngineOptions["settings"] {
   return SMALL_FILES[module.name] ?? {};
 }
 
@@ -88,7 +88,7 @@ export const text = (value: Uint8Array | undefined): string | undefined =>
   value === undefined ? undefined : new TextDecoder().decode(value);
 
 /** Reads every record with a full scan. */
-export async function contents(engine: Engine): Promise<Map<string, string>> {
+export async function readContents(engine: Engine): Promise<Map<string, string>> {
   const found = new Map<string, string>();
   const cursor = engine.scan();
   for (let chunk = await cursor.next(); chunk !== undefined; chunk = await cursor.next()) {
@@ -100,7 +100,7 @@ export async function contents(engine: Engine): Promise<Map<string, string>> {
 /**
  * Creates a small seeded random generator (xorshift32) that returns integers below its argument.
  */
-export function seeded(seed: number): (below: number) => number {
+export function createXorshift(seed: number): (below: number) => number {
   let state = seed | 0 || 1;
   return (below) => {
     state ^= state << 13;

@@ -11,7 +11,7 @@ import { WriteBatch } from "../../../engines/batch.ts";
 import type { Durability, Engine, EngineModule } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
 import { type Files, MemoryFileSystem } from "./memory-filesystem.ts";
-import { bytes, open, smallFiles, text } from "./stores.ts";
+import { bytes, getSmallFileSettings, open, text } from "./stores.ts";
 
 export const STORE_DIR = "/store";
 
@@ -34,10 +34,10 @@ interface Step {
 }
 
 /** Creates overwrites, deletes and batches, both before and after a compaction. */
-function script(count: number, word: string): Step[] {
+function createSteps(count: number, valuePrefix: string): Step[] {
   const steps: Step[] = [];
   const put = (key: string, value: string) => steps.push({ kind: "put", key, value });
-  for (let i = 0; i < count; i++) put(`key${i % Math.ceil(count / 2)}`, `${word}${i}`);
+  for (let i = 0; i < count; i++) put(`key${i % Math.ceil(count / 2)}`, `${valuePrefix}${i}`);
   put("empty", "");
   steps.push({ kind: "delete", key: "key1" }, { kind: "compact" });
   steps.push({ kind: "delete", key: "key2" }, { kind: "batch", key: "key0", value: "both" });
@@ -57,14 +57,14 @@ export async function buildTinyStore(
   durability: Durability,
   clean: boolean,
   count: number,
-  word = "value",
+  valuePrefix = "value",
 ): Promise<TinyStore> {
   const fileSystem = new MemoryFileSystem();
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
   const states: Map<string, string>[] = [new Map()];
   let before: Files = new Map();
-  for (const step of script(count, word)) {
+  for (const step of createSteps(count, valuePrefix)) {
     before = fileSystem.files();
     if (step.kind === "compact") await engine.compact();
     else states.push(await write(engine, step, states.at(-1)!));
@@ -118,21 +118,25 @@ export interface Verdict {
 /**
  * Reads every key by `get` and by scans in both directions. Fails if the outcome is not allowed.
  */
-export async function judge(store: TinyStore, files: Files, what: string): Promise<Verdict> {
+export async function checkDamagedStore(
+  store: TinyStore,
+  files: Files,
+  what: string,
+): Promise<Verdict> {
   const { module, durability, states } = store;
   const fileSystem = new MemoryFileSystem(files);
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   let engine: Engine;
   try {
     engine = await open(module, STORE_DIR, { durability, fileSystem, settings });
   } catch (error) {
-    const refusal = checkRefusal(error, what);
+    const openError = expectCorruptionError(error, what);
     expectSameFiles(fileSystem.files(), files, what);
-    return { outcome: "refused at open", state: undefined, error: refusal };
+    return { outcome: "refused at open", state: undefined, error: openError };
   }
   const seen = await readAll(engine, store, what);
-  await engine.close().catch((error: unknown) => checkRefusal(error, `${what}, at close`));
-  const state = states.findLastIndex((known) => seen.every((read) => agrees(read, known)));
+  await engine.close().catch((error: unknown) => expectCorruptionError(error, `${what}, at close`));
+  const state = states.findLastIndex((known) => seen.every((read) => matchesState(read, known)));
   const error = seen.find((read) => read.error !== undefined)?.error;
   if (state < 0) {
     expect.fail(
@@ -156,7 +160,7 @@ interface Read {
 
 const UNKNOWN = Symbol("unknown");
 
-function agrees(read: Read, state: readonly (string | undefined)[]): boolean {
+function matchesState(read: Read, state: readonly (string | undefined)[]): boolean {
   return read.values.every((value, i) => value === UNKNOWN || value === state[i]);
 }
 
@@ -169,7 +173,7 @@ async function readAll(engine: Engine, store: TinyStore, what: string): Promise<
     try {
       values.push(text(await engine.get(bytes(key))));
     } catch (thrown) {
-      error = checkRefusal(thrown, `${what}, get ${key}`);
+      error = expectCorruptionError(thrown, `${what}, get ${key}`);
       values.push(UNKNOWN);
     }
   }
@@ -188,7 +192,7 @@ async function readScan(
   const values = keys.map((): string | undefined | typeof UNKNOWN => UNKNOWN);
   const order = reverse ? keys.map((_, i) => keys.length - 1 - i) : keys.map((_, i) => i);
   let passed = 0;
-  const pass = (end: number) => {
+  const markAbsentUpTo = (end: number) => {
     for (; passed < end; passed++) values[order[passed]!] = undefined;
   };
   try {
@@ -201,19 +205,19 @@ async function readScan(
           at,
           `${what}: the scan returned ${key}, which is out of order or unknown`,
         ).toBeGreaterThan(passed - 1);
-        pass(at);
+        markAbsentUpTo(at);
         values[order[passed++]!] = text(chunk.value(i));
       }
     }
-    pass(keys.length);
+    markAbsentUpTo(keys.length);
     return { values, error: undefined };
   } catch (thrown) {
-    return { values, error: checkRefusal(thrown, `${what}, scan`) };
+    return { values, error: expectCorruptionError(thrown, `${what}, scan`) };
   }
 }
 
 /** Asserts that the error has an allowed code, and names the location of the damage. */
-function checkRefusal(error: unknown, what: string): EngineError {
+function expectCorruptionError(error: unknown, what: string): EngineError {
   if (!(error instanceof EngineError)) throw new Error(`${what}: ${error}`, { cause: error });
   expect(["ENGINE_CORRUPTION", "ENGINE_WRONG_FOLDER"], `${what}: ${error}`).toContain(error.code);
   expect(error.file, `${what}: ${error}`).toBeDefined();

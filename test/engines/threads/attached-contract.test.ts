@@ -19,26 +19,32 @@ const TOPICS = /^(?:basics|batches|scans|cursors|snapshots|limits|errors|randomi
 const KEY = Buffer.from("k");
 
 describe.each(["lsm", "hashlog", "memory"])("%s in an attached thread", async (name) => {
-  const own = await loadEngine(name);
+  const ownerModule = await loadEngine(name);
   const withAttached = (run: (engine: Engine) => Promise<void>) =>
     inTempDir(async (dir) => {
-      const engine = await owners.attach(own, completeOptions({ dir }));
+      const engine = await owners.attach(ownerModule, completeOptions({ dir }));
       await run(engine).finally(() => engine.close());
     });
-  const { compactsOnWrites: _, ...supports } = own.supports;
-  const lacking = { compact: false, verify: false, checkpoint: false, scanIsolation: false };
+  const { compactsOnWrites: _, ...supports } = ownerModule.supports;
+  const unsupported = { compact: false, verify: false, checkpoint: false, scanIsolation: false };
   const module: EngineModule = {
-    ...own,
-    supports: { ...supports, ...lacking },
-    open: (options) => owners.attach(own, options),
+    ...ownerModule,
+    supports: { ...supports, ...unsupported },
+    open: (options) => owners.attach(ownerModule, options),
   };
 
-  test.each(conformanceCases().filter((each) => TOPICS.test(each.name)))("$name", async (one) => {
-    await inTempDir(async (tempDir) => {
-      const result = await runConformanceCase(one, module, { fileSystem: nodeFileSystem, tempDir });
-      expect(result).not.toHaveProperty("message");
-    });
-  });
+  test.each(conformanceCases().filter((candidate) => TOPICS.test(candidate.name)))(
+    "$name",
+    async (testCase) => {
+      await inTempDir(async (tempDir) => {
+        const result = await runConformanceCase(testCase, module, {
+          fileSystem: nodeFileSystem,
+          tempDir,
+        });
+        expect(result).not.toHaveProperty("message");
+      });
+    },
+  );
 
   test("rejects reads from a closed snapshot instead of returning the newest value", () =>
     withAttached(async (engine) => {

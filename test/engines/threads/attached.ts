@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Engine, EngineHandle, EngineModule, EngineOptions } from "../../../engines/engine.ts";
 import { EngineError } from "../../../engines/errors.ts";
-import type { OwnerOrder } from "./owner-thread.ts";
+import type { OpenCommand } from "./owner-thread.ts";
 
 export class OwnerThreads {
   readonly #all: Worker[] = [];
@@ -15,15 +15,23 @@ export class OwnerThreads {
     const worker = this.#idle.pop() ?? this.#start();
     const { dir, durability, cacheBytes, writeGrouping, settings, scratch = false } = options;
     const { errorIfMissing } = options;
-    const plain = { errorIfMissing, dir, durability, cacheBytes, writeGrouping, settings, scratch };
+    const cloneable = {
+      errorIfMissing,
+      dir,
+      durability,
+      cacheBytes,
+      writeGrouping,
+      settings,
+      scratch,
+    };
     const engine = await module.attach!(
-      (await ask(worker, { name: module.name, options: plain }))!,
+      (await sendCommand(worker, { name: module.name, options: cloneable }))!,
     );
     const detach = engine.close.bind(engine);
     let closing: Promise<void> | undefined;
     const close = async () => {
       await detach();
-      await ask(worker, "close");
+      await sendCommand(worker, "close");
       this.#idle.push(worker);
     };
     engine.close = () => (closing ??= close());
@@ -42,8 +50,11 @@ export class OwnerThreads {
   }
 }
 
-async function ask(worker: Worker, order: OwnerOrder | "close"): Promise<EngineHandle | undefined> {
-  worker.postMessage(order);
+async function sendCommand(
+  worker: Worker,
+  command: OpenCommand | "close",
+): Promise<EngineHandle | undefined> {
+  worker.postMessage(command);
   const [{ handle, error }] = await once(worker, "message");
   if (error !== undefined) throw new EngineError(error.code, error.message);
   return handle;

@@ -36,11 +36,11 @@ while (Atomics.load(stop, 0) === 0) {
     // Odd versions are deletes.
     const text = value && Buffer.from(value).toString();
     const version = Number.parseInt(text ?? "", 10);
-    const isFine =
+    const isValid =
       text === undefined
         ? atMost > atLeast || atLeast % 2 === 1 || atLeast === 0
         : version >= atLeast && version <= atMost && text === valueAt(key, version);
-    if (!isFine && wrong.length < 5) wrong.push(`${key}: ${text}, ${atLeast} to ${atMost}`);
+    if (!isValid && wrong.length < 5) wrong.push(`${key}: ${text}, ${atLeast} to ${atMost}`);
   }
   await yieldToEventLoop();
 }

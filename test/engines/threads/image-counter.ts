@@ -6,18 +6,18 @@ import { Table } from "../../../engines/lsm/table.ts";
 export interface CountedData {
   /** One counter per thread. `threadIndex` selects the counter of this thread. */
   readonly images: Int32Array<SharedArrayBuffer>;
-  readonly place: number;
+  readonly threadIndex: number;
 }
 
-const { images, place } = workerData as CountedData;
+const { images, threadIndex } = workerData as CountedData;
 const { installImage, dropImage } = Table.prototype;
 
 Table.prototype.installImage = function (parts): void {
   installImage.call(this, parts);
-  Atomics.add(images, place, 1);
+  Atomics.add(images, threadIndex, 1);
 };
 
 Table.prototype.dropImage = function (): void {
-  if (this.image !== undefined) Atomics.sub(images, place, 1);
+  if (this.image !== undefined) Atomics.sub(images, threadIndex, 1);
   dropImage.call(this);
 };

@@ -4,7 +4,7 @@ import "./image-counter.ts";
 import { parentPort, workerData } from "node:worker_threads";
 import type { EngineHandle } from "../../../engines/engine.ts";
 import { loadEngine } from "../../../engines/registry.ts";
-import { ascending, valueAt } from "./value-at.ts";
+import { createOrderedKey, valueAt } from "./value-at.ts";
 
 const { handle } = workerData as { handle: EngineHandle };
 const port = parentPort!;
@@ -17,7 +17,7 @@ port.on("message", async (keys: number) => {
   }
   let wrong = 0;
   for (let key = 0; key < keys; key++) {
-    const value = await engine.get(ascending(key));
+    const value = await engine.get(createOrderedKey(key));
     if (value === undefined || Buffer.from(value).toString() !== valueAt(key, 0)) wrong++;
   }
   port.postMessage(wrong);

@@ -12,13 +12,13 @@ import { Random } from "../../../workloads/random.ts";
 import { inTempDir } from "../support/stores.ts";
 import type { FollowerData } from "./follower.ts";
 import type { CountedData } from "./image-counter.ts";
-import { ascending, valueAt } from "./value-at.ts";
+import { createOrderedKey, valueAt } from "./value-at.ts";
 
 const READER = new URL("./image-thread.ts", import.meta.url);
 const FOLLOWER = new URL("./counted-follower.ts", import.meta.url);
 const MEMTABLE_BYTES = 2 ** 18;
 const KEYS = 8000;
-const keyOf = (i: number) => Buffer.from(`key${i}`);
+const createKey = (i: number) => Buffer.from(`key${i}`);
 
 /** Opens a store whose cache can hold `cacheBytes` of blocks or images. */
 function openStore(dir: string, cacheBytes: number, blockBytes = 256): Promise<Engine> {
@@ -28,15 +28,15 @@ function openStore(dir: string, cacheBytes: number, blockBytes = 256): Promise<E
 }
 
 async function fill(engine: Engine, from: number, to: number): Promise<void> {
-  for (let i = from; i < to; i++) await engine.put(ascending(i), Buffer.from(valueAt(i, 0)));
+  for (let i = from; i < to; i++) await engine.put(createOrderedKey(i), Buffer.from(valueAt(i, 0)));
 }
 
 /**
  * Yields to the event loop, so that background work and messages run, until the condition holds.
  * The test's timeout bounds the wait.
  */
-async function until(isSo: () => boolean): Promise<void> {
-  while (!isSo()) await yieldToEventLoop();
+async function waitUntil(condition: () => boolean): Promise<void> {
+  while (!condition()) await yieldToEventLoop();
 }
 
 async function start(
@@ -57,7 +57,7 @@ test("tables that one thread reads are unpacked for all threads, and dropped by 
     const images = new Int32Array(new SharedArrayBuffer(8));
     const handle = engine.share!();
     const [reader, idle] = await Promise.all(
-      [0, 1].map((place) => start(READER, { images, place, handle })),
+      [0, 1].map((threadIndex) => start(READER, { images, threadIndex, handle })),
     );
     const readAll = async (keys: number): Promise<void> => {
       reader!.postMessage(keys);
@@ -66,17 +66,17 @@ test("tables that one thread reads are unpacked for all threads, and dropped by 
     const tables = engine.stats().levels!.reduce((sum, { files }) => sum + files, 0);
     expect(tables).toBeGreaterThan(1);
     await readAll(KEYS);
-    await until(() => images[0] === tables && images[1] === tables);
+    await waitUntil(() => images[0] === tables && images[1] === tables);
     await readAll(KEYS);
     const { cacheMisses } = engine.stats();
-    for (let i = 0; i < KEYS; i++) await engine.get(ascending(i));
+    for (let i = 0; i < KEYS; i++) await engine.get(createOrderedKey(i));
     expect(engine.stats().cacheMisses, "the owner must not read from files").toBe(cacheMisses);
     expect(engine.stats().memoryBytes!.cache).toBeGreaterThan(KEYS * 60);
     expect(engine.stats().memoryBytes!.cache).toBeLessThanOrEqual(cacheBytes);
 
     // The first tables are not compacted away, because no later key falls in their range.
     await fill(engine, KEYS, 5 * KEYS);
-    await until(() => images[0] === 0 && images[1] === 0);
+    await waitUntil(() => images[0] === 0 && images[1] === 0);
     await readAll(5 * KEYS);
     expect(engine.stats().memoryBytes!.cache).toBeLessThanOrEqual(cacheBytes);
     for (const worker of [reader!, idle!]) {
@@ -94,36 +94,38 @@ test("reads are correct during compactions while images change and threads resta
     const stop = new Int32Array(new SharedArrayBuffer(4));
     const images = new Int32Array(new SharedArrayBuffer(8));
     const handle = engine.share!();
-    const follow = (place: number, seed: number) => {
+    const follow = (threadIndex: number, seed: number) => {
       const shared = { engine: "lsm", handle, keys: KEYS, seed, versions, stop };
-      const data: FollowerData & CountedData = { ...shared, images, place };
+      const data: FollowerData & CountedData = { ...shared, images, threadIndex };
       return start(FOLLOWER, data);
     };
     const random = new Random(1);
-    const whole = await follow(0, 100);
+    const longLived = await follow(0, 100);
     for (let round = 0; round < 8; round++) {
-      const ended = await follow(1, round);
+      const shortLived = await follow(1, round);
       for (let step = 0; step < 10_000; step++) {
         const key = random.nextBelow(KEYS);
         const version = versions[2 * key]! + 1;
         Atomics.store(versions, 2 * key, version);
         const value = Buffer.from(valueAt(key, version));
-        await (version % 2 === 1 ? engine.delete(keyOf(key)) : engine.put(keyOf(key), value));
+        await (version % 2 === 1
+          ? engine.delete(createKey(key))
+          : engine.put(createKey(key), value));
         Atomics.store(versions, 2 * key + 1, version);
         if (step % 500 === 0) await yieldToEventLoop();
       }
       await engine.compact();
       // The store fits in the cache, so reads eventually cause tables to be unpacked.
-      await until(() => images[0]! > 0 && images[1]! > 0);
-      await ended.terminate();
+      await waitUntil(() => images[0]! > 0 && images[1]! > 0);
+      await shortLived.terminate();
       images[1] = 0;
     }
     Atomics.store(stop, 0, 1);
-    const [{ wrong, reads }] = await once(whole, "message");
+    const [{ wrong, reads }] = await once(longLived, "message");
     expect(wrong).toEqual([]);
     expect(reads).toBeGreaterThan(0);
     for (let key = 0; key < KEYS; key++) {
-      const value = await engine.get(keyOf(key));
+      const value = await engine.get(createKey(key));
       const version = versions[2 * key]!;
       const expected = version === 0 || version % 2 === 1 ? undefined : valueAt(key, version);
       const found = value && Buffer.from(value).toString();
@@ -145,11 +147,11 @@ test("a thread that is terminated while reading releases its part of the cache",
     const cachedBytes = () => engine.stats().memoryBytes!.cache!;
     for (let round = 0; round < 4; round++) {
       const shared = { engine: "lsm", handle, keys: KEYS, seed: round, versions, stop };
-      const worker = await start(FOLLOWER, { ...shared, images, place: 0 });
+      const worker = await start(FOLLOWER, { ...shared, images, threadIndex: 0 });
       expect(cachedBytes(), "the shared block cache is allocated").toBeGreaterThan(cacheBytes / 2);
       expect(cachedBytes()).toBeLessThanOrEqual(cacheBytes);
       await worker.terminate();
-      await until(() => cachedBytes() < cacheBytes / 2);
+      await waitUntil(() => cachedBytes() < cacheBytes / 2);
     }
     await engine.close();
   });

@@ -14,7 +14,7 @@ test.skipIf(!hasProc()).each(["sqlite", "lmdb", "leveldb"])(
   async (name) => {
     await inTempDir(async (dir) => {
       const engine = await openEngine(name, { dir });
-      const locked = (): string[] => {
+      const listLockedFiles = (): string[] => {
         const locks = fs.readFileSync("/proc/locks", "utf8");
         const folder = path.join(dir, "data");
         const isLocked = (file: string) =>
@@ -22,11 +22,11 @@ test.skipIf(!hasProc()).each(["sqlite", "lmdb", "leveldb"])(
         return fs.readdirSync(folder).filter(isLocked);
       };
       await engine.put(new Uint8Array([1]), new Uint8Array([1]));
-      const before = locked();
+      const before = listLockedFiles();
       expect(before).not.toEqual([]);
-      const letGo = await attachIdle(engine);
-      await letGo();
-      expect(locked()).toEqual(before);
+      const detach = await attachIdle(engine);
+      await detach();
+      expect(listLockedFiles()).toEqual(before);
       await engine.close();
     });
   },

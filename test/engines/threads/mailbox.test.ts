@@ -43,7 +43,7 @@ async function startWriter(engine: Engine, steps: readonly WriterStep[]) {
   return { outcomes, blockUntilSent: () => Atomics.wait(sent, 0, 0) };
 }
 
-async function textOf(engine: Engine, key: string): Promise<string | undefined> {
+async function getText(engine: Engine, key: string): Promise<string | undefined> {
   const value = await engine.get(Buffer.from(key));
   return value && Buffer.from(value).toString();
 }
@@ -55,7 +55,7 @@ describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
       writer.blockUntilSent();
       const { writes } = engine.stats();
       await engine.put(Buffer.from("here"), Buffer.from("1"));
-      expect(await textOf(engine, "there")).toBe("1");
+      expect(await getText(engine, "there")).toBe("1");
       expect(engine.stats().writes).toBe(writes! + 1);
       expect(await writer.outcomes).toEqual(["0"]);
     });
@@ -71,7 +71,7 @@ describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
       ]);
       writer.blockUntilSent();
       expect(await writer.outcomes).toEqual(["0", "1", "2", "3", "4"]);
-      const values = await Promise.all(["a", "b", "c"].map((key) => textOf(engine, key)));
+      const values = await Promise.all(["a", "b", "c"].map((key) => getText(engine, key)));
       expect(values).toEqual(["gathered", "batch", LARGE]);
     });
   });
@@ -90,9 +90,9 @@ test("a message that arrives before the mailbox notification does not overtake i
   // Deliver only the first notification, which is for the empty write that a thread sends to
   // attach.
   const watch = vi.spyOn(Mailbox.prototype, "watch");
-  watch.mockImplementation(async function (this: Mailbox, look) {
+  watch.mockImplementation(async function (this: Mailbox, onNotify) {
     await Atomics.waitAsync(new Int32Array(this.memory), 0, 0).value;
-    look();
+    onNotify();
   });
   onTestFinished(() => watch.mockRestore());
   await withEngine("hashlog", {}, async (engine) => {
@@ -101,7 +101,7 @@ test("a message that arrives before the mailbox notification does not overtake i
       { put: "a", value: "batch", isBatch: true },
     ]);
     expect(await outcomes).toEqual(["0", "1"]);
-    expect(await textOf(engine, "a")).toBe("batch");
+    expect(await getText(engine, "a")).toBe("batch");
   });
 });
 
@@ -118,7 +118,7 @@ test("a write receives its synchronous or asynchronous error, and later writes w
     ]);
     const { outcomes } = await startWriter(engine, steps);
     expect(await outcomes).toEqual(["0 ENGINE_READ_ONLY", "1 ENGINE_IO", "2", "3"]);
-    expect(await textOf(engine, "a")).toBe("4");
+    expect(await getText(engine, "a")).toBe("4");
   });
 });
 
@@ -144,10 +144,10 @@ test("many writes in one tick do not make lsm allocate an oversized memtable", a
   const memtableBytes = 2 ** 18;
   await withEngine("lsm", { settings: { memtableBytes } }, async (engine) => {
     const steps = Array.from({ length: 300 }, (_, i) => ({ put: `${i}`, value: "v".repeat(1000) }));
-    const made = vi.spyOn(LogImage, "allocate");
+    const allocate = vi.spyOn(LogImage, "allocate");
     await (await startWriter(engine, steps)).outcomes;
-    expect(made.mock.calls).toEqual([[memtableBytes]]);
-    made.mockRestore();
+    expect(allocate.mock.calls).toEqual([[memtableBytes]]);
+    allocate.mockRestore();
   });
 });
 
@@ -159,12 +159,12 @@ test("a late notification for the previous batch does not end the wait for the n
   owner.take();
   owner.acknowledge();
   sender.post(batch);
-  const answered = sender.waitForAcknowledgement().then(() => sender.isAcknowledged);
+  const acknowledged = sender.waitForAcknowledgement().then(() => sender.isAcknowledged);
   // The owner has not taken the second batch yet, so this repeats the first acknowledgement.
   owner.acknowledge();
   await yieldToEventLoop();
   await yieldToEventLoop();
   expect([...owner.take()!.bytes]).toEqual([...batch.bytes]);
   owner.acknowledge();
-  expect(await answered).toBe(true);
+  expect(await acknowledged).toBe(true);
 });

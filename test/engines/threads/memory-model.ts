@@ -153,7 +153,7 @@ function store<T>(view: View, index: number, access: Access, change: () => T): T
   return result;
 }
 
-function element(view: View, index: number, { word }: Store): number {
+function extractElement(view: View, index: number, { word }: Store): number {
   if (view.BYTES_PER_ELEMENT === 1) return (word >>> (8 * ((view.byteOffset + index) & 3))) & 0xff;
   return view instanceof NativeWords ? word : word | 0;
 }
@@ -164,17 +164,22 @@ function element(view: View, index: number, { word }: Store): number {
 function load(view: View, index: number, access: Access, expected?: number): number {
   const stores = mode === "replay" && history.get(view.buffer)?.get(wordIndex(view, index));
   if (!stores || index >= view.length) return view[index]!;
-  const value = (it: Store) => element(view, index, it);
+  const value = (candidate: Store) => extractElement(view, index, candidate);
   let visible = stores.slice(stores.findLastIndex(({ time }) => time <= run.synchronizedTime));
   if (access === "plain") {
-    visible = visible.filter((it, i, all) => all.findIndex((o) => value(o) === value(it)) === i);
+    visible = visible.filter(
+      (candidate, i, all) => all.findIndex((o) => value(o) === value(candidate)) === i,
+    );
   } else if (access === "rmw") {
-    visible = visible.filter((it, i, all) => {
+    visible = visible.filter((candidate, i, all) => {
       const next = all[i + 1];
-      return value(it) !== expected || next?.access !== "rmw" || run.latestTime < next.time;
+      return value(candidate) !== expected || next?.access !== "rmw" || run.latestTime < next.time;
     });
     // Every failed exchange leads to a retry, so it is enough to explore the first.
-    visible = visible.slice(0, visible.findIndex((it) => value(it) !== expected) + 1 || undefined);
+    visible = visible.slice(
+      0,
+      visible.findIndex((candidate) => value(candidate) !== expected) + 1 || undefined,
+    );
   }
   const count = (run.loads.get(stores) ?? 0) + 1;
   run.loads.set(stores, count);
@@ -202,7 +207,7 @@ function storePlain(view: View, index: number, value: number): void {
 }
 
 /** Wraps a bulk method as accesses to single words or elements, in ascending order. */
-function bulkMethod(view: View, name: string | symbol): unknown {
+function wrapBulkMethod(view: View, name: string | symbol): unknown {
   if (name === "subarray") return (from?: number, to?: number) => wrap(view.subarray(from, to));
   if (name === "set" && mode === "record") {
     return (source: ArrayLike<number>, offset = 0) => {
@@ -230,7 +235,7 @@ function wrap(view: View): View {
   const proxy = new Proxy(view, {
     get(_, name) {
       const index = toIndex(name);
-      return Number.isNaN(index) ? bulkMethod(view, name) : load(view, index, "plain");
+      return Number.isNaN(index) ? wrapBulkMethod(view, name) : load(view, index, "plain");
     },
     set(_, name, value) {
       storePlain(view, toIndex(name), value);

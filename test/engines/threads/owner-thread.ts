@@ -4,15 +4,15 @@ import { parentPort } from "node:worker_threads";
 import type { Engine, EngineHandle } from "../../../engines/engine.ts";
 import { openEngine } from "../../../engines/public.ts";
 
-export type OwnerOrder = { readonly name: string; readonly options: EngineHandle["options"] };
+export type OpenCommand = { readonly name: string; readonly options: EngineHandle["options"] };
 
 let engine: Engine | undefined;
 
-parentPort!.on("message", async (order: OwnerOrder | "close") => {
+parentPort!.on("message", async (command: OpenCommand | "close") => {
   try {
-    if (order === "close") await engine!.close();
-    else engine = await openEngine(order.name, order.options);
-    parentPort!.postMessage({ handle: order === "close" ? undefined : engine!.share!() });
+    if (command === "close") await engine!.close();
+    else engine = await openEngine(command.name, command.options);
+    parentPort!.postMessage({ handle: command === "close" ? undefined : engine!.share!() });
   } catch (error) {
     const { code, message } = error as Error & { code?: string };
     parentPort!.postMessage({ error: { code, message } });

@@ -32,20 +32,20 @@ test.each([
   await run("ulimit -n 128", task);
 });
 
-const FLUSHING = { name: "lsm", keys: 2000, cacheBytes: 2 ** 20 };
+const FLUSHING_TASK = { name: "lsm", keys: 2000, cacheBytes: 2 ** 20 };
 
 // macOS does not enforce this limit, and ringbench reads it from /proc.
 describe.skipIf(!hasProc())("with limited address space (needs /proc)", () => {
   test.each([6, 16, 32, 64])(
     "lsm flushes on a worker thread under ulimit -v of %i GB",
     async (gb) => {
-      expect(await run(`ulimit -v ${gb * 1e6}`, FLUSHING)).toBe("");
+      expect(await run(`ulimit -v ${gb * 1e6}`, FLUSHING_TASK)).toBe("");
     },
   );
 
   test.each([8, 18])("lsm warns but works if %i GB is too little for its threads", async (gb) => {
     const setup = `ulimit -v ${gb * 1e6} && export NODE_DISABLE_COMPILE_CACHE=1`;
-    expect(await run(setup, { ...FLUSHING, stores: 4 })).toContain("raise ulimit -v");
+    expect(await run(setup, { ...FLUSHING_TASK, stores: 4 })).toContain("raise ulimit -v");
   });
 });
 
@@ -54,5 +54,5 @@ test.each([
   ["true", ["--input-type", "commonjs", "--max-old-space-size=1000"]],
   ["export NODE_OPTIONS=--input-type=module", []],
 ])("lsm flushes in a program started with -e: %s, %j", async (setup, flags) => {
-  expect(await run(setup, FLUSHING, [...flags, "-e", `import("${PROGRAM}")`])).toBe("");
+  expect(await run(setup, FLUSHING_TASK, [...flags, "-e", `import("${PROGRAM}")`])).toBe("");
 });

@@ -70,10 +70,10 @@ function toBatch(writes: Writes): WriteBatch {
 
 /** The owner's end of a message channel, which records each update with its timestamp. */
 class RecordingPort extends EventEmitter {
-  readonly messages: { time: number; news: unknown }[] = [];
+  readonly messages: { time: number; update: unknown }[] = [];
 
   postMessage({ update }: { update?: unknown }): void {
-    if (update !== undefined) this.messages.push({ time: timestamp(), news: update });
+    if (update !== undefined) this.messages.push({ time: timestamp(), update });
   }
 
   unref(): void {}
@@ -81,13 +81,13 @@ class RecordingPort extends EventEmitter {
   /** Returns the reader's end, for one run. */
   connect(): OwnerLink {
     const waiting = [...this.messages];
-    let onNews = (_news: unknown): void => {};
+    let onUpdate = (_update: unknown): void => {};
     const deliver = (time: number): void => {
-      while (waiting.length > 0 && waiting[0]!.time <= time) onNews(waiting.shift()!.news);
+      while (waiting.length > 0 && waiting[0]!.time <= time) onUpdate(waiting.shift()!.update);
     };
     const link: Partial<OwnerLink> = {
       subscribe(listener) {
-        onNews = listener;
+        onUpdate = listener;
         deliver(0);
       },
       receive() {
@@ -148,7 +148,9 @@ function read(reader: Engine, { reads }: Scenario): Omit<Outcome, "acknowledged"
         keys.length === 1 ? reader.get(toBytes(keys[0]!)) : reader.getMany(keys.map(toBytes)),
       );
       if (found instanceof Promise) break;
-      values.push((Array.isArray(found) ? found : [found]).map((it) => (it ? toText(it) : null)));
+      values.push(
+        (Array.isArray(found) ? found : [found]).map((value) => (value ? toText(value) : null)),
+      );
     }
     return { values };
   } catch (error) {
@@ -191,7 +193,7 @@ async function exploreEngine(name: string, dir: string, scenario: Scenario): Pro
   }
 }
 
-function sharedIndex(): KeyIndex {
+function createSharedIndex(): KeyIndex {
   const index = new KeyIndex();
   index.insert(toBytes("first"));
   index.share(() => {});
@@ -201,7 +203,7 @@ function sharedIndex(): KeyIndex {
 /** Checks of individual data structures, whose races could be masked by checks in higher layers. */
 const PROTOCOLS = {
   async "index entry"() {
-    const index = sharedIndex();
+    const index = createSharedIndex();
     const { entries } = index;
     const id = index.find(toBytes("first"));
     entries.set(id, 1, 100, 5);
@@ -215,7 +217,7 @@ const PROTOCOLS = {
   },
 
   async "index slot"() {
-    const index = sharedIndex();
+    const index = createSharedIndex();
     await record(() => index.insert(toBytes("key")));
     return explore(() =>
       replay(() => {

@@ -119,9 +119,9 @@ describe.each<Architecture>(["x64", "arm64"])("%s", (architecture) => {
         await inTempDir(async (dir) => {
           const results = await explore({ engine, dir, scenario });
           const outcomes = results.map((text) => JSON.parse(text) as Outcome);
-          expect(outcomes.filter((it) => !isLinearizable(scenario, it))).toEqual([]);
+          expect(outcomes.filter((outcome) => !isLinearizable(scenario, outcome))).toEqual([]);
           // A reader that always fell back to the owner would pass the check above trivially.
-          const last = outcomes.filter((it) => it.acknowledged === scenario.steps.length);
+          const last = outcomes.filter((outcome) => outcome.acknowledged === scenario.steps.length);
           expect(last.map(({ values }) => values.length)).toEqual([scenario.reads.length]);
         });
       },

@@ -21,16 +21,16 @@ function append(kind: RecordKind, key: Uint8Array, value: string): number {
   return at;
 }
 
-const OWN = append(RecordKind.put, KEY, "abc");
-const OTHER = append(RecordKind.put, Buffer.from("kez"), "xyz");
-const DELETE = append(RecordKind.delete, KEY, "");
+const MATCHING_OFFSET = append(RecordKind.put, KEY, "abc");
+const OTHER_KEY_OFFSET = append(RecordKind.put, Buffer.from("kez"), "xyz");
+const DELETE_OFFSET = append(RecordKind.delete, KEY, "");
 
 class Reader extends LogReader {
   /** Reads the key through an index entry with the given offset and length. */
   readAt(source: string, offset: number, valueLength: number): string {
     const index = new KeyIndex();
     index.entries.set(index.insert(KEY), 1, offset, valueLength);
-    index.share((news) => this.applyUpdate(news));
+    index.share((update) => this.applyUpdate(update));
     this.applyUpdate({ kind: "file", slot: 1, file: FILE });
     if (source === "the tail") {
       this.applyUpdate({ kind: "tail", part: { fileId: FILE.id, start: 0, end, buffer: LOG } });
@@ -43,11 +43,11 @@ class Reader extends LogReader {
 
 describe.each(["the tail", "a file"])("a read from %s", (source) => {
   test.each([
-    ["returns the value if the index entry is correct", OWN, 3, "abc"],
-    ["retries if the length extends into the next record", OWN, 20, "retry"],
-    ["retries if the length differs only within the padding", OWN, 2, "retry"],
-    ["retries if the record belongs to another key", OTHER, 3, "retry"],
-    ["retries if the record is a delete", DELETE, 0, "retry"],
+    ["returns the value if the index entry is correct", MATCHING_OFFSET, 3, "abc"],
+    ["retries if the length extends into the next record", MATCHING_OFFSET, 20, "retry"],
+    ["retries if the length differs only within the padding", MATCHING_OFFSET, 2, "retry"],
+    ["retries if the record belongs to another key", OTHER_KEY_OFFSET, 3, "retry"],
+    ["retries if the record is a delete", DELETE_OFFSET, 0, "retry"],
   ])("%s", async (_, offset, valueLength, expected) => {
     await inTempDir(async (dir) => {
       fs.writeFileSync(path.join(dir, FILE.name), LOG.bytes);

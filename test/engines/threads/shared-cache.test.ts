@@ -9,12 +9,12 @@ import { inTempDir } from "../support/stores.ts";
 import { attachIdle } from "./idle-thread.ts";
 
 const KEYS = 2000;
-const keyOf = (i: number) => Buffer.from(`key${i}`);
+const createKey = (i: number) => Buffer.from(`key${i}`);
 
 /** Reads every key, and returns the hit rate of the block cache. */
-async function hitsOfAll(engine: Engine): Promise<number> {
+async function measureHitRate(engine: Engine): Promise<number> {
   const before = engine.stats();
-  for (let i = 0; i < KEYS; i++) await engine.get(keyOf(i));
+  for (let i = 0; i < KEYS; i++) await engine.get(createKey(i));
   const { cacheHits, cacheMisses } = engine.stats();
   const hits = cacheHits! - before.cacheHits!;
   return hits / (hits + cacheMisses! - before.cacheMisses!);
@@ -29,14 +29,14 @@ test.each([100, 1000, 5000])("a shared lsm store caches values of %i bytes", asy
     const random = new Random(1);
     for (let i = 0; i < KEYS; i++) {
       const value = Uint8Array.from({ length: valueBytes }, () => random.nextBelow(256));
-      await engine.put(keyOf(i), value);
+      await engine.put(createKey(i), value);
     }
     await engine.compact();
-    const letGo = await attachIdle(engine);
-    await hitsOfAll(engine);
+    const detach = await attachIdle(engine);
+    await measureHitRate(engine);
     // A few misses remain, because the cache's sets do not fill evenly.
-    expect(await hitsOfAll(engine)).toBeGreaterThan(0.98);
-    await letGo();
+    expect(await measureHitRate(engine)).toBeGreaterThan(0.98);
+    await detach();
     await engine.close();
   });
 });

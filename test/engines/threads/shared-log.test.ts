@@ -16,7 +16,7 @@ import { valueAt } from "./value-at.ts";
 const FOLLOWER = fileURLToPath(new URL("./follower.ts", import.meta.url));
 /** Enough for several splits of the index. */
 const KEYS = 60_000;
-const SMALL = {
+const SMALL_SETTINGS = {
   hashlog: { segmentSizeBytes: 2 ** 18 },
   memory: { memoryBytes: 2 ** 18, snapshotLogBytes: 2 ** 20, fileSizeBytes: 2 ** 20 },
   // Some of the values are large enough to be stored in value files.
@@ -27,7 +27,11 @@ test.each(["hashlog", "memory", "lsm"] as const)(
   "%s: a thread reads a growing store",
   async (name) => {
     await inTempDir(async (dir) => {
-      const engine = await openEngine(name, { dir, settings: SMALL[name], cacheBytes: 2 ** 22 });
+      const engine = await openEngine(name, {
+        dir,
+        settings: SMALL_SETTINGS[name],
+        cacheBytes: 2 ** 22,
+      });
       const versions = new Int32Array(new SharedArrayBuffer(8 * KEYS));
       const stop = new Int32Array(new SharedArrayBuffer(4));
       const handle = engine.share!();

@@ -4,6 +4,6 @@ export function valueAt(key: number, version: number): string {
 }
 
 /** Creates a key whose byte order matches the order of the numbers. */
-export function ascending(key: number): Buffer {
+export function createOrderedKey(key: number): Buffer {
   return Buffer.from(`key${1_000_000 + key}`);
 }

@@ -26,7 +26,7 @@ const engine = await (await loadEngine(name)).attach!(handle);
 parentPort!.postMessage("open");
 await once(parentPort!, "message");
 
-const ends: string[] = [];
+const outcomes: string[] = [];
 const writes: Promise<unknown>[] = [];
 for (const step of steps) {
   if (step === "tick") await yieldToEventLoop();
@@ -37,12 +37,12 @@ for (const step of steps) {
       ? engine.batch(new WriteBatch().put(key, value))
       : engine.put(key, value);
     const number = writes.length;
-    const failed = ({ code }: { code: string }) => ends.push(`${number} ${code}`);
-    writes.push(done!.then(() => ends.push(`${number}`), failed));
+    const onFailure = ({ code }: { code: string }) => outcomes.push(`${number} ${code}`);
+    writes.push(done!.then(() => outcomes.push(`${number}`), onFailure));
   }
 }
 Atomics.store(sent, 0, 1);
 Atomics.notify(sent, 0);
 await Promise.all(writes);
 await engine.close();
-parentPort!.postMessage(ends);
+parentPort!.postMessage(outcomes);

@@ -11,7 +11,14 @@ import { type RepairedStore, repairStore } from "../../../engines/verify/repair-
 import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { Random } from "../../../workloads/random.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 import { expectSameFiles } from "../support/tiny-store.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 100 : 12;
@@ -26,7 +33,7 @@ const valueAt = (key: number, round: number): string =>
 
 type Files = Map<string, Uint8Array>;
 
-interface Filled {
+interface BuiltStore {
   readonly files: Files;
   readonly expected: Map<string, string>;
 }
@@ -34,21 +41,21 @@ interface Filled {
 /**
  * Writes each key three times and deletes every tenth, then closes the store or kills the process.
  */
-async function filled(module: EngineModule, isClosed: boolean): Promise<Filled> {
+async function buildStore(module: EngineModule, isClosed: boolean): Promise<BuiltStore> {
   const disk = new MemoryDisk();
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, DIR, { fileSystem: disk.mount(), settings });
   for (let round = 0; round < ROUNDS; round++) {
     for (let i = 0; i < KEYS; i++) await engine.put(bytes(`k${i}`), bytes(valueAt(i, round)));
   }
   for (let i = 0; i < KEYS; i += 10) await engine.delete(bytes(`k${i}`));
-  const expected = await contents(engine);
+  const expected = await readContents(engine);
   if (isClosed) await engine.close();
   else disk.kill();
   return { files: new Map(disk.files()), expected };
 }
 
-interface RepairFacts {
+interface RepairTestOptions {
   readonly omitsOlder?: boolean;
   /** Whether the machine has restarted since the store was written. */
   readonly isRestarted?: boolean;
@@ -58,15 +65,15 @@ interface RepairFacts {
  * Repairs the files, checks the invariants of every repair, and returns the report and the saved
  * records.
  */
-async function repaired(
+async function runRepair(
   module: EngineModule,
   files: Files,
-  { isRestarted = false, ...more }: RepairFacts = {},
+  { isRestarted = false, ...repairOptions }: RepairTestOptions = {},
 ) {
   const disk = new MemoryDisk(files);
   if (isRestarted) disk.losePower();
   const fileSystem = disk.mount();
-  const report = await repairStore({ dir: DIR, out: OUT, fileSystem, ...more });
+  const report = await repairStore({ dir: DIR, out: OUT, fileSystem, ...repairOptions });
   const left = [...disk.files()].filter(([file]) => file.startsWith(`${DIR}/`));
   expectSameFiles(new Map(left), files, "the damaged store");
   if (!fileSystem.existsSync(OUT)) {
@@ -77,35 +84,39 @@ async function repaired(
   const { problems } = await verifyFolder({ dir: OUT, fileSystem });
   expect(problems).toEqual([]);
   const engine = await open(module, OUT, { fileSystem });
-  const saved = await contents(engine);
+  const saved = await readContents(engine);
   await engine.close();
   expect(saved.size).toBe(report.recordsSaved);
   return { report, saved };
 }
 
-const texts = (keys: readonly Uint8Array[] = []): string[] => keys.map((key) => text(key)!);
+const decodeKeys = (keys: readonly Uint8Array[] = []): string[] => keys.map((key) => text(key)!);
 
 /** Returns the keys whose newest record was not saved, and that the report does not mention. */
-function silent({ losses, older, notes }: RepairedStore, saved: Map<string, string>, was: Filled) {
+function findUnreportedKeys(
+  { losses, older, notes }: RepairedStore,
+  saved: Map<string, string>,
+  original: BuiltStore,
+) {
   const named = new Set([
-    ...losses.flatMap(({ lost }) => texts(lost.keys)),
-    ...texts(older.keys),
-    ...notes.flatMap(({ keys }) => texts(keys)),
+    ...losses.flatMap(({ lost }) => decodeKeys(lost.keys)),
+    ...decodeKeys(older.keys),
+    ...notes.flatMap(({ keys }) => decodeKeys(keys)),
   ]);
   const isInRange = (key: string): boolean =>
     losses.some(({ from, to }) => {
       if (from === undefined && to === undefined) return false;
       return key >= (text(from) ?? "") && (to === undefined || key <= text(to)!);
     });
-  const keys = new Set([...was.expected.keys(), ...saved.keys()]);
+  const keys = new Set([...original.expected.keys(), ...saved.keys()]);
   return [...keys].filter((key) => {
-    if (saved.get(key) === was.expected.get(key) || named.has(key)) return false;
+    if (saved.get(key) === original.expected.get(key) || named.has(key)) return false;
     // For a damaged table block the report has only a key range, but stale keys must be listed.
     return saved.has(key) || !isInRange(key);
   });
 }
 
-function flipped(files: Files, file: string, at: number, mask = 4): Files {
+function flipBits(files: Files, file: string, at: number, mask = 4): Files {
   const content = files.get(file)!.slice();
   content[at]! ^= mask;
   return new Map(files).set(file, content);
@@ -115,18 +126,18 @@ function flipped(files: Files, file: string, at: number, mask = 4): Files {
  * Lists the damaged files. Notes count too: a hint file may prove that newer records supersede the
  * damage, which is then not a loss.
  */
-const placesOf = ({ losses, notes }: RepairedStore): string[] => [
+const listDamagedFiles = ({ losses, notes }: RepairedStore): string[] => [
   ...new Set([...losses, ...notes].map(({ file }) => file)),
 ];
 
-const isData = (file: string): boolean => /\.(log|snap|sst|val)$/.test(file);
+const isDataFile = (file: string): boolean => /\.(log|snap|sst|val)$/.test(file);
 
 describe.each(OWN_ENGINES)("$name", (module) => {
   test.each([true, false])(
     "an intact store is copied completely (closed: %s)",
     async (isClosed) => {
-      const { files, expected } = await filled(module, isClosed);
-      const { report, saved } = await repaired(module, files);
+      const { files, expected } = await buildStore(module, isClosed);
+      const { report, saved } = await runRepair(module, files);
       expect(saved).toEqual(expected);
       expect(report).toMatchObject({ losses: [], older: { count: 0 }, suspects: undefined });
     },
@@ -135,42 +146,42 @@ describe.each(OWN_ENGINES)("$name", (module) => {
   test.each([false, true])(
     "zeros in an open log lose only the records in them (restarted: %s)",
     async (restarted) => {
-      const was = await filled(module, false);
-      const [file, content] = [...was.files].findLast(([name]) => name.endsWith(".log"))!;
+      const original = await buildStore(module, false);
+      const [file, content] = [...original.files].findLast(([name]) => name.endsWith(".log"))!;
       const zeroed = content.slice().fill(0, 1024, 1536);
-      const files = new Map(was.files).set(file, zeroed);
-      const { report, saved } = await repaired(module, files, { isRestarted: restarted });
+      const files = new Map(original.files).set(file, zeroed);
+      const { report, saved } = await runRepair(module, files, { isRestarted: restarted });
       // The zeros also erased some keys, so the report cannot list them.
       expect(report.losses).toMatchObject([{ file, hasNameless: true }]);
-      expect(was.expected.size - saved.size).toBeLessThan(20);
-      expect(silent(report, saved, was).length).toBeLessThan(20);
+      expect(original.expected.size - saved.size).toBeLessThan(20);
+      expect(findUnreportedKeys(report, saved, original).length).toBeLessThan(20);
     },
   );
 
   test("a changed byte loses few records, and every loss is reported", async () => {
     let damaged = 0;
     for (const isClosed of [true, false]) {
-      const was = await filled(module, isClosed);
+      const original = await buildStore(module, isClosed);
       for (let seed = 1; seed <= SEEDS; seed++) {
         const random = new Random(seed);
         const below = (bound: number): number => random.nextBelow(bound);
-        const names = [...was.files.keys()].filter(isData);
+        const names = [...original.files.keys()].filter(isDataFile);
         const file = names[below(names.length)]!;
-        const at = below(was.files.get(file)!.length);
-        const files = flipped(was.files, file, at, 1 + below(255));
-        const { report, saved } = await repaired(module, files);
+        const at = below(original.files.get(file)!.length);
+        const files = flipBits(original.files, file, at, 1 + below(255));
+        const { report, saved } = await runRepair(module, files);
         const label = `${module.name}, closed: ${isClosed}, seed ${seed}: ${file}, byte ${at}`;
-        const wrong = silent(report, saved, was);
+        const wrong = findUnreportedKeys(report, saved, original);
         // If a record's header or key is damaged, its key is unknown, and only its offset is
         // reported.
-        const isValue = was.files.get(file)![at] === "v".charCodeAt(0);
-        const isPlaced = report.losses.some(({ file: where, offset, bytes: length }) => {
+        const isValue = original.files.get(file)![at] === "v".charCodeAt(0);
+        const isOffsetReported = report.losses.some(({ file: where, offset, bytes: length }) => {
           return where === file && at >= offset && at < offset + length;
         });
         expect(wrong.length, `${label}: ${wrong}`).toBeLessThanOrEqual(
-          isPlaced && !isValue ? 1 : 0,
+          isOffsetReported && !isValue ? 1 : 0,
         );
-        const differing = [...was.expected].filter(([key, value]) => saved.get(key) !== value);
+        const differing = [...original.expected].filter(([key, value]) => saved.get(key) !== value);
         expect(differing.length, label).toBeLessThanOrEqual(4);
         if (differing.length > 0) {
           damaged++;
@@ -182,70 +193,76 @@ describe.each(OWN_ENGINES)("$name", (module) => {
   });
 
   test("a truncated file loses only the records after the cut", async () => {
-    const was = await filled(module, true);
-    for (const file of [...was.files.keys()].filter(isData)) {
-      const content = was.files.get(file)!;
-      const files = new Map(was.files).set(file, content.slice(0, Math.floor(content.length / 2)));
-      const { report, saved } = await repaired(module, files);
-      expect(placesOf(report)).toEqual([file]);
+    const original = await buildStore(module, true);
+    for (const file of [...original.files.keys()].filter(isDataFile)) {
+      const content = original.files.get(file)!;
+      const files = new Map(original.files).set(
+        file,
+        content.slice(0, Math.floor(content.length / 2)),
+      );
+      const { report, saved } = await runRepair(module, files);
+      expect(listDamagedFiles(report)).toEqual([file]);
       expect(report.recordsFound).toBeGreaterThan(0);
       // The keys after the cut are unknown, unless a hint file lists them.
-      const older = silent(report, saved, was).filter((key) => saved.has(key));
+      const older = findUnreportedKeys(report, saved, original).filter((key) => saved.has(key));
       expect(report.suspects?.atMost ?? 0, file).toBeGreaterThanOrEqual(older.length);
     }
   });
 
   test("a missing file is reported, and possibly stale values are counted", async () => {
-    const was = await filled(module, true);
-    for (const file of [...was.files.keys()].filter(isData)) {
-      const files = new Map(was.files);
+    const original = await buildStore(module, true);
+    for (const file of [...original.files.keys()].filter(isDataFile)) {
+      const files = new Map(original.files);
       files.delete(file);
-      const { report, saved } = await repaired(module, files);
-      expect(placesOf(report)).toEqual([file]);
-      const wrong = [...saved].filter(([key, value]) => was.expected.get(key) !== value);
-      const told = report.older.count + (report.suspects?.atMost ?? 0);
-      expect(told, file).toBeGreaterThanOrEqual(wrong.length);
+      const { report, saved } = await runRepair(module, files);
+      expect(listDamagedFiles(report)).toEqual([file]);
+      const wrong = [...saved].filter(([key, value]) => original.expected.get(key) !== value);
+      const reported = report.older.count + (report.suspects?.atMost ?? 0);
+      expect(reported, file).toBeGreaterThanOrEqual(wrong.length);
     }
   });
 
   test.each(["MANIFEST", "ENGINE"])("damage in %s loses no data", async (name) => {
-    const was = await filled(module, true);
+    const original = await buildStore(module, true);
     const file = path.join(DIR, name);
-    for (let at = 0; at < was.files.get(file)!.length; at += 7) {
-      const { report, saved } = await repaired(module, flipped(was.files, file, at));
-      expect(saved, `${name}, byte ${at}`).toEqual(was.expected);
+    for (let at = 0; at < original.files.get(file)!.length; at += 7) {
+      const { report, saved } = await runRepair(module, flipBits(original.files, file, at));
+      expect(saved, `${name}, byte ${at}`).toEqual(original.expected);
       expect(report.notes.map((note) => note.file)).toContain(file);
       expect(report).toMatchObject({ losses: [], older: { count: 0 } });
     }
   });
 
   test("a MANIFEST with a changed byte still provides the file lengths", async () => {
-    const was = await filled(module, true);
+    const original = await buildStore(module, true);
     const manifest = path.join(DIR, "MANIFEST");
-    const last = [...was.files.keys()].findLast((name) => name.endsWith(".log"))!;
-    for (let at = 0; at < was.files.get(manifest)!.length; at += 7) {
-      const files = flipped(was.files, manifest, at);
+    const last = [...original.files.keys()].findLast((name) => name.endsWith(".log"))!;
+    for (let at = 0; at < original.files.get(manifest)!.length; at += 7) {
+      const files = flipBits(original.files, manifest, at);
       const length = files.get(last)!.length - 1;
-      const { report } = await repaired(module, files.set(last, files.get(last)!.slice(0, length)));
+      const { report } = await runRepair(
+        module,
+        files.set(last, files.get(last)!.slice(0, length)),
+      );
       expect(report.losses, `byte ${at}`).toMatchObject([{ file: last }]);
     }
   });
 
   test("emptied files yield no records, and are reported as losses", async () => {
-    const { files } = await filled(module, true);
-    const mark = path.join(DIR, "ENGINE");
-    for (const name of files.keys()) if (name !== mark) files.set(name, new Uint8Array());
-    const { report } = await repaired(module, files);
+    const { files } = await buildStore(module, true);
+    const marker = path.join(DIR, "ENGINE");
+    for (const name of files.keys()) if (name !== marker) files.set(name, new Uint8Array());
+    const { report } = await runRepair(module, files);
     expect(report.recordsFound).toBe(0);
     expect(report.losses.length).toBeGreaterThan(0);
   });
 
   test("without a manifest, every value is reported as possibly stale", async () => {
-    const was = await filled(module, true);
-    const files = new Map(was.files);
+    const original = await buildStore(module, true);
+    const files = new Map(original.files);
     files.delete(path.join(DIR, "MANIFEST"));
-    const { report, saved } = await repaired(module, files);
-    expect(saved).toEqual(was.expected);
+    const { report, saved } = await runRepair(module, files);
+    expect(saved).toEqual(original.expected);
     expect(report.older.count).toBe(saved.size);
   });
 
@@ -260,13 +277,13 @@ describe.each(OWN_ENGINES)("$name", (module) => {
     const content = disk.files().get(file)!;
     // The delete is the second-to-last record: a 20-byte header followed by its key.
     const at = Buffer.from(content).lastIndexOf("k1") - 3;
-    const files = flipped(new Map(disk.files()), file, at);
-    const { report, saved } = await repaired(module, files);
+    const files = flipBits(new Map(disk.files()), file, at);
+    const { report, saved } = await runRepair(module, files);
     expect([...saved.keys()].sort()).toEqual(["k1", "k2", "k3"]);
-    expect(texts(report.older.keys)).toEqual(["k1"]);
+    expect(decodeKeys(report.older.keys)).toEqual(["k1"]);
     // The key in the damaged record cannot be trusted, so the record might have been for k2.
     expect(report.suspects).toMatchObject({ file, count: 1, atMost: 1 });
-    const { saved: certain } = await repaired(module, files, { omitsOlder: true });
+    const { saved: certain } = await runRepair(module, files, { omitsOlder: true });
     expect([...certain.keys()]).toEqual(["k3"]);
   });
 });
@@ -275,12 +292,12 @@ describe.each(OWN_ENGINES)("$name", (module) => {
  * Builds a closed store with overwrites, deletes and compactions, over up to three open-close
  * cycles.
  */
-async function randomStore(module: EngineModule, random: Random): Promise<Filled> {
+async function buildRandomStore(module: EngineModule, random: Random): Promise<BuiltStore> {
   const disk = new MemoryDisk();
   const below = (bound: number): number => random.nextBelow(bound);
   let expected = new Map<string, string>();
-  for (let lives = 1 + below(3); lives > 0; lives--) {
-    const options = { fileSystem: disk.mount(), settings: smallFiles(module) };
+  for (let cycles = 1 + below(3); cycles > 0; cycles--) {
+    const options = { fileSystem: disk.mount(), settings: getSmallFileSettings(module) };
     const engine = await open(module, DIR, options);
     for (let i = below(600); i > 0; i--) {
       const key = bytes(`k${below(KEYS)}`);
@@ -288,7 +305,7 @@ async function randomStore(module: EngineModule, random: Random): Promise<Filled
       else await engine.put(key, bytes(`${i} ${"v".repeat(below(400))}`));
       if (below(300) === 0) await engine.compact();
     }
-    expected = await contents(engine);
+    expected = await readContents(engine);
     await engine.close();
     disk.kill();
   }
@@ -316,30 +333,33 @@ test.each(OWN_ENGINES)("$name: a damaged manifest hides no other damage", async 
   const manifest = path.join(DIR, "MANIFEST");
   for (let seed = 1; seed <= SEEDS / 2; seed++) {
     const random = new Random(seed);
-    const was = await randomStore(module, random);
-    const names = [...was.files.keys()].filter(isData);
+    const original = await buildRandomStore(module, random);
+    const names = [...original.files.keys()].filter(isDataFile);
     for (const manifestDamage of Object.keys(DAMAGES)) {
       const file = names[random.nextBelow(names.length)]!;
       const damage = Object.keys(DAMAGES)[random.nextBelow(6)]!;
-      const files = new Map(was.files);
-      for (const [name, how] of [[file, damage] as const, [manifest, manifestDamage] as const]) {
-        const damaged = DAMAGES[how]!(files.get(name)!, random);
+      const files = new Map(original.files);
+      for (const [name, damageKind] of [
+        [file, damage] as const,
+        [manifest, manifestDamage] as const,
+      ]) {
+        const damaged = DAMAGES[damageKind]!(files.get(name)!, random);
         if (damaged === undefined) files.delete(name);
         else files.set(name, damaged);
       }
-      const { report, saved } = await repaired(module, files);
+      const { report, saved } = await runRepair(module, files);
       const label = `${module.name}, seed ${seed}: ${file} ${damage}, MANIFEST ${manifestDamage}`;
       const { losses, older, suspects } = report;
       if (losses.length === 0 && older.count === 0 && suspects === undefined) {
-        expect(saved, label).toEqual(was.expected);
+        expect(saved, label).toEqual(original.expected);
       }
-      const wrong = silent(report, saved, was);
+      const wrong = findUnreportedKeys(report, saved, original);
       const outdated = wrong.filter((key) => saved.has(key));
       expect(outdated.length, label).toBeLessThanOrEqual(suspects?.atMost ?? 0);
       // A table records its own key range, so its losses are identified even without the manifest.
-      const isTold = file.endsWith(".sst") && damage !== "removed";
-      const telling = losses.filter((loss) => !isTold || loss.file !== manifest);
-      const isNameless = telling.some(({ hasNameless }) => hasNameless);
+      const isSelfDescribing = file.endsWith(".sst") && damage !== "removed";
+      const relevantLosses = losses.filter((loss) => !isSelfDescribing || loss.file !== manifest);
+      const isNameless = relevantLosses.some(({ hasNameless }) => hasNameless);
       expect(isNameless ? outdated : wrong, label).toEqual(outdated);
     }
   }
@@ -348,69 +368,76 @@ test.each(OWN_ENGINES)("$name: a damaged manifest hides no other damage", async 
 const LSM = OWN_ENGINES.find(({ name }) => name === "lsm")!;
 
 test("a table with a damaged index, filter, tail or footer is recovered by checksums", async () => {
-  const was = await filled(LSM, true);
-  const tables = [...was.files.keys()].filter((file) => file.endsWith(".sst"));
+  const original = await buildStore(LSM, true);
+  const tables = [...original.files.keys()].filter((file) => file.endsWith(".sst"));
   for (const file of tables) {
-    const { length } = was.files.get(file)!;
+    const { length } = original.files.get(file)!;
     // A table ends with its index, filter, tail and footer.
     for (const fromEnd of [1, 15, 30, 90, 200, 300]) {
-      const { report, saved } = await repaired(LSM, flipped(was.files, file, length - fromEnd));
-      expect(saved, `${file}, byte ${length - fromEnd}`).toEqual(was.expected);
+      const { report, saved } = await runRepair(
+        LSM,
+        flipBits(original.files, file, length - fromEnd),
+      );
+      expect(saved, `${file}, byte ${length - fromEnd}`).toEqual(original.expected);
       expect(report.notes.map((note) => note.file)).toEqual([file]);
     }
-    const cut = new Map(was.files).set(file, was.files.get(file)!.slice(0, length - 100));
-    expect((await repaired(LSM, cut)).report.recordsFound).toBeGreaterThan(0);
+    const cut = new Map(original.files).set(file, original.files.get(file)!.slice(0, length - 100));
+    expect((await runRepair(LSM, cut)).report.recordsFound).toBeGreaterThan(0);
   }
 });
 
 test("stale values under a damaged block are reported, narrowed by its filter", async () => {
   const disk = new MemoryDisk();
-  const settings = { ...smallFiles(LSM), level0Trigger: 12, largeValueBytes: 1000 };
+  const settings = { ...getSmallFileSettings(LSM), level0Trigger: 12, largeValueBytes: 1000 };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
   for (let i = 0; i < 600; i++) await engine.put(bytes(`k${i}`), bytes(valueAt(i, 0)));
   await engine.compact();
   const before = new Set(disk.files().keys());
   // The first of these writes are flushed to a level 0 table.
   for (let i = 0; i < 600; i += 2) await engine.put(bytes(`k${i}`), bytes(valueAt(i, 1)));
-  const expected = await contents(engine);
+  const expected = await readContents(engine);
   await engine.close();
   const tables = [...disk.files().keys()].filter((file) => file.endsWith(".sst"));
-  const file = tables.find((each) => !before.has(each))!;
+  const file = tables.find((table) => !before.has(table))!;
   const files = new Map(disk.files());
-  const { report, saved } = await repaired(LSM, flipped(files, file, 3000));
+  const { report, saved } = await runRepair(LSM, flipBits(files, file, 3000));
   const older = [...saved].filter(([key, value]) => expected.get(key) !== value);
   expect(older.length).toBeGreaterThan(0);
-  expect(silent(report, saved, { files, expected })).toEqual([]);
+  expect(findUnreportedKeys(report, saved, { files, expected })).toEqual([]);
   expect(report.older.count).toBe(older.length);
   // Without the tail, sequence numbers are unknown, so the levels determine which version is newer.
   const { length } = files.get(file)!;
-  expect((await repaired(LSM, flipped(files, file, length - 30))).saved).toEqual(expected);
+  expect((await runRepair(LSM, flipBits(files, file, length - 30))).saved).toEqual(expected);
 });
 
 test("large values are recovered without the table block that points to them", async () => {
   const disk = new MemoryDisk();
-  const settings = { ...smallFiles(LSM), tableBytes: 1024 * 1024, levelBaseBytes: 1024 * 1024 };
+  const settings = {
+    ...getSmallFileSettings(LSM),
+    tableBytes: 1024 * 1024,
+    levelBaseBytes: 1024 * 1024,
+  };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
   for (let i = 0; i < 60; i++) await engine.put(bytes(`k${i + 100}`), bytes(valueAt(1, i)));
   await engine.compact();
   for (let i = 0; i < 60; i += 4) await engine.delete(bytes(`k${i + 100}`));
   await engine.compact();
-  const expected = await contents(engine);
+  const expected = await readContents(engine);
   await engine.close();
   const [table] = [...disk.files().keys()].filter((file) => file.endsWith(".sst"));
-  const files = flipped(new Map(disk.files()), table!, 20);
-  const { report, saved } = await repaired(LSM, files);
-  const older = texts(report.older.keys);
+  const files = flipBits(new Map(disk.files()), table!, 20);
+  const { report, saved } = await runRepair(LSM, files);
+  const older = decodeKeys(report.older.keys);
   expect(older.length).toBeGreaterThan(5);
   for (const [key, value] of expected) expect(saved.get(key), key).toBe(value);
   // The value file also holds values of deleted keys, but the table's filter excludes those keys.
   expect(saved.size).toBe(expected.size);
-  const { saved: certain } = await repaired(LSM, files, { omitsOlder: true });
+  const { saved: certain } = await runRepair(LSM, files, { omitsOlder: true });
   expect([...certain.keys()]).toEqual([...expected.keys()].filter((key) => !older.includes(key)));
 });
 
 /** Simulates a read-only mount on which one page of one file is unreadable. */
-class BadPage extends FaultyFileSystem {
+class BadPageFileSystem extends FaultyFileSystem {
   readonly file: string;
   readonly offset: number;
 
@@ -439,9 +466,9 @@ class BadPage extends FaultyFileSystem {
 }
 
 test("on a read-only disk, an unreadable page loses only the records in it", async () => {
-  const was = await filled(LSM, true);
-  const log = [...was.files.keys()].filter((file) => file.endsWith(".log")).at(-1)!;
-  const fileSystem = new BadPage(new MemoryDisk(was.files).mount(), log, 8192);
+  const original = await buildStore(LSM, true);
+  const log = [...original.files.keys()].filter((file) => file.endsWith(".log")).at(-1)!;
+  const fileSystem = new BadPageFileSystem(new MemoryDisk(original.files).mount(), log, 8192);
   const report = await repairStore({ dir: DIR, out: OUT, fileSystem });
   expect(report.losses).toMatchObject([{ file: log }]);
   expect(report.losses[0]!.bytes).toBeLessThan(3 * 4096);

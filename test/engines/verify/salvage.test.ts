@@ -5,7 +5,14 @@ import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { salvageRecords } from "../../../engines/verify/salvage.ts";
 import { Random } from "../../../workloads/random.ts";
-import { bytes, contents, OWN_ENGINES, open, smallFiles, text } from "../support/stores.ts";
+import {
+  bytes,
+  getSmallFileSettings,
+  OWN_ENGINES,
+  open,
+  readContents,
+  text,
+} from "../support/stores.ts";
 
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 500 : 12;
 const DIR = "/store";
@@ -16,10 +23,10 @@ const LOST_MAX = 4;
 const valueAt = (key: number, round: number): string => `${key} ${round} ${"v".repeat(300)}`;
 
 /** Builds a store by writing each key three times and deleting every tenth. */
-async function filled(module: (typeof OWN_ENGINES)[number]) {
+async function buildStore(module: (typeof OWN_ENGINES)[number]) {
   const disk = new MemoryDisk();
   const fileSystem = disk.mount();
-  const settings = smallFiles(module);
+  const settings = getSmallFileSettings(module);
   const engine = await open(module, DIR, { fileSystem, durability: "group", settings });
   for (let round = 0; round < 3; round++) {
     const writes = Array.from({ length: KEYS }, (_, i) =>
@@ -28,12 +35,12 @@ async function filled(module: (typeof OWN_ENGINES)[number]) {
     await Promise.all(writes);
   }
   for (let i = 0; i < KEYS; i += 10) await engine.delete(bytes(`k${i}`));
-  const expected = await contents(engine);
+  const expected = await readContents(engine);
   await engine.close();
   return { disk, expected };
 }
 
-function salvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string, string> {
+function collectSalvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string, string> {
   const found = new Map<string, string>();
   for (const record of salvageRecords(fileSystem, DIR)) {
     if (record === undefined) continue;
@@ -46,21 +53,21 @@ function salvaged(fileSystem: Parameters<typeof salvageRecords>[0]): Map<string,
 
 describe.each(OWN_ENGINES)("$name", (module) => {
   test("salvages every record when nothing is damaged", async () => {
-    const { disk, expected } = await filled(module);
-    expect(salvaged(new MemoryDisk(disk.files()).mount())).toEqual(expected);
+    const { disk, expected } = await buildStore(module);
+    expect(collectSalvaged(new MemoryDisk(disk.files()).mount())).toEqual(expected);
   });
 
   test("loses only the record or block that contains a flipped bit", async () => {
     let lost = 0;
-    const { disk: sound, expected } = await filled(module);
+    const { disk: intact, expected } = await buildStore(module);
     for (let seed = 1; seed <= SEEDS; seed++) {
-      const disk = new MemoryDisk(sound.files());
+      const disk = new MemoryDisk(intact.files());
       const [bit] = disk.rot(new Random(seed), 1, DIR, (file, sizeBytes) =>
         // Spare the second half of a table: its index is at the end, and is needed to locate
         // blocks.
         file.endsWith(".sst") ? sizeBytes / 2 : sizeBytes,
       );
-      const found = salvaged(disk.mount());
+      const found = collectSalvaged(disk.mount());
       const wrong = [...expected.keys()].filter((key) => found.get(key) !== expected.get(key));
       expect(wrong.length, `${JSON.stringify(bit)}: ${wrong}`).toBeLessThanOrEqual(LOST_MAX);
       lost += wrong.length;

@@ -30,7 +30,7 @@ afterAll(() => {
 class WatchedFileSystem implements FileSystem {
   longestReadBytes = 0;
 
-  #note<T>(length: number, read: T): T {
+  #recordRead<T>(length: number, read: T): T {
     this.longestReadBytes = Math.max(this.longestReadBytes, length);
     return read;
   }
@@ -40,9 +40,9 @@ class WatchedFileSystem implements FileSystem {
     return {
       path: file.path,
       readSync: (buffer, offset, length, position) =>
-        this.#note(length, file.readSync(buffer, offset, length, position)),
+        this.#recordRead(length, file.readSync(buffer, offset, length, position)),
       read: (buffer, offset, length, position) =>
-        this.#note(length, file.read(buffer, offset, length, position)),
+        this.#recordRead(length, file.read(buffer, offset, length, position)),
       writeSync: () => expect.fail("verification must not write"),
       syncSync: () => expect.fail("verification must not sync"),
       sync: () => expect.fail("verification must not sync"),
@@ -54,7 +54,7 @@ class WatchedFileSystem implements FileSystem {
 
   readFileSync(filePath: string): Uint8Array {
     const bytes = nodeFileSystem.readFileSync(filePath);
-    return this.#note(bytes.length, bytes);
+    return this.#recordRead(bytes.length, bytes);
   }
 
   listSync = (dir: string) => nodeFileSystem.listSync(dir);
@@ -98,19 +98,19 @@ test.each([
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 3 : 1;
 
 /** Small file sizes, so that flushes, merges and snapshot files occur early. */
-const TINY: Readonly<Record<string, Record<string, number>>> = {
+const TINY_SETTINGS: Readonly<Record<string, Record<string, number>>> = {
   hashlog: { segmentSizeBytes: 64 * 1024 },
   memory: { snapshotLogBytes: 64 * 1024, fileSizeBytes: 64 * 1024 },
   lsm: { memtableBytes: 64 * 1024, tableBytes: 16 * 1024, levelBaseBytes: 64 * 1024 },
 };
 
-test.each(Object.keys(TINY))(
+test.each(Object.keys(TINY_SETTINGS))(
   "%s: the live key count matches a scan of the open store",
   async (name) => {
     for (let seed = 1; seed <= SEEDS; seed++) {
       const random = new Random(seed);
       const dir = path.join(root, `${name}-${seed}`);
-      const options = { settings: TINY[name]!, background: "inline" } as const;
+      const options = { settings: TINY_SETTINGS[name]!, background: "inline" } as const;
       const engine = await openEngine(name, { dir, ...options });
       // A snapshot keeps old versions, which must not be counted.
       const snapshot = engine.snapshot();
@@ -124,15 +124,17 @@ test.each(Object.keys(TINY))(
       fs.cpSync(dir, crashed, { recursive: true });
       snapshot.close();
       await engine.close();
-      for (const each of [crashed, dir]) {
-        const { liveRecords, problems } = await verifyFolder({ dir: each });
-        expect(problems, each).toEqual([]);
+      for (const folder of [crashed, dir]) {
+        const { liveRecords, problems } = await verifyFolder({ dir: folder });
+        expect(problems, folder).toEqual([]);
         const format = STORE_FORMATS.find(({ identity }) => identity.engine === name)!;
         const overlay = new OverlayFileSystem(nodeFileSystem);
-        const inParts = completeOptions({ dir: each, fileSystem: overlay });
-        expect(await checkStore(format, inParts, new LiveKeys(64))).toMatchObject({ liveRecords });
+        const overlayOptions = completeOptions({ dir: folder, fileSystem: overlay });
+        expect(await checkStore(format, overlayOptions, new LiveKeys(64))).toMatchObject({
+          liveRecords,
+        });
         overlay.close();
-        const opened = await openEngine(name, { dir: each, ...options });
+        const opened = await openEngine(name, { dir: folder, ...options });
         let records = 0;
         for (const cursor = opened.scan(); ; ) {
           const chunk = await cursor.next();
@@ -140,7 +142,7 @@ test.each(Object.keys(TINY))(
           records += chunk.count;
         }
         await opened.close();
-        expect(liveRecords, each).toBe(records);
+        expect(liveRecords, folder).toBe(records);
       }
     }
   },

@@ -7,34 +7,35 @@ import {
 } from "../../../reports/analysis/acknowledgements.ts";
 import type { ClusterSettings, Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
-import { CLUSTER, redisCluster } from "../mixed-fixture.ts";
+import { CLUSTER, makeRedisCluster } from "../mixed-fixture.ts";
 
-const { level: _, ...UNSET } = CLUSTER;
+const { level: _, ...WITHOUT_LEVEL } = CLUSTER;
 
-function rowOf(cluster?: ClusterSettings, over: Partial<Row> = {}): Row {
+function createRow(cluster?: ClusterSettings, over: Partial<Row> = {}): Row {
   return makeRow({ intervals: 2, over: { ...(cluster && { cluster }), ...over } });
 }
 
 test("the durability level determines which failure loses writes", () => {
-  const of = (durability: Row["durability"]) =>
-    describeWriteLossCondition(rowOf(undefined, { durability }));
-  expect(["memory", "os", "group", "sync"].map((each) => of(each as Row["durability"]))).toEqual([
-    "its process fails",
-    "its machine fails",
-    "its disk fails",
-    "its disk fails",
-  ]);
-  expect(describeWriteLossCondition(rowOf(CLUSTER, { durability: "memory" }))).toBe(
+  const describeLoss = (durability: Row["durability"]) =>
+    describeWriteLossCondition(createRow(undefined, { durability }));
+  expect(
+    ["memory", "os", "group", "sync"].map((each) => describeLoss(each as Row["durability"])),
+  ).toEqual(["its process fails", "its machine fails", "its disk fails", "its disk fails"]);
+  expect(describeWriteLossCondition(createRow(CLUSTER, { durability: "memory" }))).toBe(
     "2 processes fail at once",
   );
 });
 
 test.each<[string, ClusterSettings, string | undefined]>([
-  ["W 1", { ...UNSET, r: 3, w: 1 }, "one machine fails"],
-  ["W 3", { ...UNSET, r: 1, w: 3 }, "3 machines fail at once"],
+  ["W 1", { ...WITHOUT_LEVEL, r: 3, w: 1 }, "one machine fails"],
+  ["W 3", { ...WITHOUT_LEVEL, r: 1, w: 3 }, "3 machines fail at once"],
   ["ONE", { ...CLUSTER, level: "ONE" }, "one machine fails"],
   ["ANY", { ...CLUSTER, level: "ANY" }, "one machine fails"],
-  ["a linearizable keyspace", { ...UNSET, conflicts: "linearizable" }, "2 machines fail at once"],
+  [
+    "a linearizable keyspace",
+    { ...WITHOUT_LEVEL, conflicts: "linearizable" },
+    "2 machines fail at once",
+  ],
   [
     "LOCAL_QUORUM in two data centres",
     { ...CLUSTER, n: 8, level: "LOCAL_QUORUM", replicas: { eu: 5, us: 3 } },
@@ -45,29 +46,29 @@ test.each<[string, ClusterSettings, string | undefined]>([
     { ...CLUSTER, n: 6, level: "LOCAL_QUORUM", centres: { eu: 3, us: 3 } },
     undefined,
   ],
-  ["a standalone Redis", redisCluster("async", 1), "its machine fails"],
-  ["async", redisCluster("async"), "its primary's machine fails, or a replica takes over"],
+  ["a standalone Redis", makeRedisCluster("async", 1), "its machine fails"],
+  ["async", makeRedisCluster("async"), "its primary's machine fails, or a replica takes over"],
   [
     "WAIT, which is no guarantee in a failover",
-    redisCluster("WAIT 1"),
+    makeRedisCluster("WAIT 1"),
     "2 machines fail at once, or a replica that is missing those writes takes over",
   ],
   [
     "PostgreSQL",
-    redisCluster("on"),
+    makeRedisCluster("on"),
     "its primary's machine fails, and no synchronous replica has those writes",
   ],
-  ["etcd", redisCluster("quorum", 5), "3 machines fail at once"],
-  ["a level of a custom store", redisCluster("eventually"), undefined],
+  ["etcd", makeRedisCluster("quorum", 5), "3 machines fail at once"],
+  ["a level of a custom store", makeRedisCluster("eventually"), undefined],
 ])("describes which failure loses writes for %s", (_, cluster, expected) => {
-  expect(describeWriteLossCondition(rowOf(cluster))).toBe(expected);
+  expect(describeWriteLossCondition(createRow(cluster))).toBe(expected);
 });
 
 test("quorum overlap is derived from named levels as well as from R and W", () => {
-  expect(findQuorumOverlap(rowOf(CLUSTER))).toBe("yes");
-  expect(findQuorumOverlap(rowOf({ ...CLUSTER, level: "ONE" }))).toBe("no");
-  expect(findQuorumOverlap(rowOf({ ...UNSET, r: 1, w: 2 }))).toBe("no");
-  expect(findQuorumOverlap(rowOf({ ...UNSET, r: 2, w: 2 }))).toBe("yes");
-  expect(findQuorumOverlap(rowOf(redisCluster("async")))).toBeUndefined();
-  expect(findQuorumOverlap(rowOf())).toBeUndefined();
+  expect(findQuorumOverlap(createRow(CLUSTER))).toBe("yes");
+  expect(findQuorumOverlap(createRow({ ...CLUSTER, level: "ONE" }))).toBe("no");
+  expect(findQuorumOverlap(createRow({ ...WITHOUT_LEVEL, r: 1, w: 2 }))).toBe("no");
+  expect(findQuorumOverlap(createRow({ ...WITHOUT_LEVEL, r: 2, w: 2 }))).toBe("yes");
+  expect(findQuorumOverlap(createRow(makeRedisCluster("async")))).toBeUndefined();
+  expect(findQuorumOverlap(createRow())).toBeUndefined();
 });

@@ -77,20 +77,22 @@ describe("compare", () => {
     for (const seed of SEEDS.slice(0, 200)) {
       const all = drawSamples(new Random(seed), [{ speed: 1.1 }, { speed: 1 }, { speed: 2 }], 4);
       const noise = poolNoise(all);
-      const [one, other] = [
+      const [forward, reversed] = [
         compare(all[0]!, all[1]!, { noise }),
         compare(all[1]!, all[0]!, { noise }),
       ];
-      expect(one.interval[0] * other.interval[1], `seed ${seed}`).toBeCloseTo(1, 9);
-      expect(one.verdict === "better", `seed ${seed}`).toBe(other.verdict === "worse");
+      expect(forward.interval[0] * reversed.interval[1], `seed ${seed}`).toBeCloseTo(1, 9);
+      expect(forward.verdict === "better", `seed ${seed}`).toBe(reversed.verdict === "worse");
     }
   });
 
   test("reports how many runs would make the result conclusive", () => {
-    const open = compareValues([140, 170, 55], [100, 200, 50]);
-    expect(describeRunsNeeded([open])).toBe(`about ${open.runsNeeded} runs of each would decide`);
-    expect(open.runsNeeded).toBeGreaterThan(3);
-    expect(formatInterval(open)).toBe("0.59 to 2.03");
+    const undecided = compareValues([140, 170, 55], [100, 200, 50]);
+    expect(describeRunsNeeded([undecided])).toBe(
+      `about ${undecided.runsNeeded} runs of each would decide`,
+    );
+    expect(undecided.runsNeeded).toBeGreaterThan(3);
+    expect(formatInterval(undecided)).toBe("0.59 to 2.03");
     expect(describeRunsNeeded([{ runsNeeded: RUNS_NEEDED_MAX }])).toContain("longer ones");
   });
 
@@ -122,19 +124,19 @@ describe("estimateInterval", () => {
 });
 
 describe("rank", () => {
-  function findPlaces(values: Record<string, number[]>, options?: CompareOptions) {
+  function findRanks(values: Record<string, number[]>, options?: CompareOptions) {
     const entries = Object.entries(values).map(([name, own]) => [name, toSamples(own)] as const);
     return rank(new Map(entries), options).places;
   }
 
   test("starts a new rank only where all above are better than all below", () => {
     const values = { c: [50, 51, 50], a: [200, 202, 199], b: [201, 200, 201], d: [9, 9.1, 9] };
-    expect(findPlaces(values)).toEqual([["b", "a"], ["c"], ["d"]]);
-    expect(findPlaces(values, { better: "lower" })).toEqual([["d"], ["c"], ["a", "b"]]);
+    expect(findRanks(values)).toEqual([["b", "a"], ["c"], ["d"]]);
+    expect(findRanks(values, { better: "lower" })).toEqual([["d"], ["c"], ["a", "b"]]);
   });
 
   test("orders entries using only the repeats that all of them have", () => {
-    expect(findPlaces({ b: [100, 101, 99, 900, 900, 900], a: [120, 121, 119] })).toEqual([
+    expect(findRanks({ b: [100, 101, 99, 900, 900, 900], a: [120, 121, 119] })).toEqual([
       ["a"],
       ["b"],
     ]);
@@ -143,6 +145,6 @@ describe("rank", () => {
   test("names no leader unless it beats every other entry", () => {
     const steady = { a: [200, 200, 200, 200], b: [100, 100, 100, 100] };
     expect(geometricMean([40, 250, 60, 140])).toBeLessThan(100);
-    expect(findPlaces({ ...steady, wild: [40, 250, 60, 140] })).toEqual([["a", "b", "wild"]]);
+    expect(findRanks({ ...steady, wild: [40, 250, 60, 140] })).toEqual([["a", "b", "wild"]]);
   });
 });

@@ -6,7 +6,7 @@ import { buildComparisonSets, listReportSubjects } from "../../../reports/analys
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
-function runs(cores: number, rates: readonly number[], over: Partial<Row> = {}): Row[] {
+function createRuns(cores: number, rates: readonly number[], over: Partial<Row> = {}): Row[] {
   return rates.map((opsPerSec, i) => {
     const all = { cores, elapsedNs: 2e9, ...over };
     const benchmark = "readrandom";
@@ -21,46 +21,51 @@ function runs(cores: number, rates: readonly number[], over: Partial<Row> = {}):
   });
 }
 
-function setsOf(rows: readonly Row[]) {
+function buildSets(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   return buildComparisonSets(results, listReportSubjects(results, ["one"]));
 }
 
-const ONE = runs(1, [100, 101, 102]);
+const SINGLE_CORE_RUNS = createRuns(1, [100, 101, 102]);
 
 test("each core count is compared with the lowest core count", () => {
-  const rows = [...runs(4, [300, 303, 306]), ...ONE, ...runs(2, [190, 192, 194])];
-  expect(describeCoreScaling(setsOf(rows))).toEqual([
+  const rows = [
+    ...createRuns(4, [300, 303, 306]),
+    ...SINGLE_CORE_RUNS,
+    ...createRuns(2, [190, 192, 194]),
+  ];
+  expect(describeCoreScaling(buildSets(rows))).toEqual([
     "lmdb readrandom: 2 cores read 1.90 times as much as one (95 % interval: 1.90 to 1.90).",
     "lmdb readrandom: 4 cores read 3.00 times as much as one (95 % interval: 3.00 to 3.00).",
   ]);
 });
 
 test("runs that are noisy, equivalent, too few or too short show no gain", () => {
-  const linesOf = (...more: Row[]) => describeCoreScaling(setsOf([...ONE, ...more]));
-  expect(linesOf()).toEqual([]);
-  expect(linesOf(...runs(2, [102, 150, 160]))).toEqual([
+  const describeScaling = (...more: Row[]) =>
+    describeCoreScaling(buildSets([...SINGLE_CORE_RUNS, ...more]));
+  expect(describeScaling()).toEqual([]);
+  expect(describeScaling(...createRuns(2, [102, 150, 160]))).toEqual([
     "The effect of more cores is inconclusive; about 8 runs of each would decide: " +
       "lmdb readrandom (2 cores versus one).",
   ]);
-  expect(linesOf(...runs(2, [103, 104, 105]))).toEqual([
+  expect(describeScaling(...createRuns(2, [103, 104, 105]))).toEqual([
     "The rate with more cores is equivalent (within 5 %): lmdb readrandom (2 cores versus one).",
   ]);
-  expect(linesOf(...runs(2, [190]))).toEqual([
+  expect(describeScaling(...createRuns(2, [190]))).toEqual([
     "At least 3 runs per core count are needed to show the effect of more cores: lmdb readrandom.",
   ]);
-  expect(linesOf(...runs(2, [50, 51, 52], { elapsedNs: 1e8 }))).toEqual([
+  expect(describeScaling(...createRuns(2, [50, 51, 52], { elapsedNs: 1e8 }))).toEqual([
     "The runs are too short to show the effect of more cores; use more operations or " +
       "records: lmdb readrandom.",
   ]);
-  expect(linesOf(...runs(2, [190, 192, 194], { partial: true }))).toEqual([]);
+  expect(describeScaling(...createRuns(2, [190, 192, 194], { partial: true }))).toEqual([]);
 });
 
 test("runs with different client counts are compared and labelled separately", () => {
   const few = { concurrency: 2 };
-  const rows = [...ONE, ...runs(2, [190, 192, 194])];
-  const others = [...runs(1, [50, 51, 52], few), ...runs(2, [101, 102, 103], few)];
-  expect(describeCoreScaling(setsOf([...rows, ...others]))).toEqual([
+  const rows = [...SINGLE_CORE_RUNS, ...createRuns(2, [190, 192, 194])];
+  const others = [...createRuns(1, [50, 51, 52], few), ...createRuns(2, [101, 102, 103], few)];
+  expect(describeCoreScaling(buildSets([...rows, ...others]))).toEqual([
     expect.stringContaining("lmdb readrandom, 8 clients: 2 cores read 1.90 times as much as one"),
     expect.stringContaining("lmdb readrandom, 2 clients: 2 cores read 2.00 times as much as one"),
   ]);

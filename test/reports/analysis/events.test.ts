@@ -6,21 +6,21 @@ import { seededRandom } from "../fixture.ts";
 const KINDS = ["flush", "compaction", "stall"];
 
 /** Generates events: most are brief, a few are long, and some are unfinished. */
-function manyEvents(seed: number, count: number): RowEvent[] {
+function generateEvents(seed: number, count: number): RowEvent[] {
   const random = seededRandom(seed);
   return Array.from({ length: count }, () => {
     const startMs = 60_000 * random();
-    const lastMs = random() < 0.02 ? 5000 * random() : 10 * random();
+    const durationMs = random() < 0.02 ? 5000 * random() : 10 * random();
     return {
       kind: KINDS[Math.floor(random() * KINDS.length)]!,
       startMs,
-      ...(random() < 0.001 ? {} : { endMs: startMs + lastMs }),
+      ...(random() < 0.001 ? {} : { endMs: startMs + durationMs }),
       ...(random() < 0.5 ? { bytes: Math.floor(1000 * random()) } : {}),
     };
   });
 }
 
-function totals(events: readonly RowEvent[], kind: string) {
+function computeTotals(events: readonly RowEvent[], kind: string) {
   const ofKind = events.filter((event) => event.kind === kind);
   const sum = (read: (event: RowEvent) => number) =>
     ofKind.reduce((total, event) => total + read(event), 0);
@@ -38,22 +38,24 @@ describe("merging events", () => {
   test.each([1, 2, 3, 4, 5])(
     "preserves the count, duration and bytes of each kind, seed %d",
     (seed) => {
-      const events = manyEvents(seed, 5000);
+      const events = generateEvents(seed, 5000);
       for (const countMax of [1000, 200, 40]) {
         const merged = mergeEvents(events, countMax);
         expect(merged.length).toBeLessThanOrEqual(countMax);
-        for (const kind of KINDS) expect(totals(merged, kind)).toEqual(totals(events, kind));
-        const starts = merged.map((event) => event.startMs);
-        expect(starts).toEqual([...starts].sort((a, b) => a - b));
+        for (const kind of KINDS)
+          expect(computeTotals(merged, kind)).toEqual(computeTotals(events, kind));
+        const startTimes = merged.map((event) => event.startMs);
+        expect(startTimes).toEqual([...startTimes].sort((a, b) => a - b));
       }
     },
   );
 
   test("can be applied to events that are already merged", () => {
-    const events = manyEvents(9, 5000);
+    const events = generateEvents(9, 5000);
     const twice = mergeEvents(mergeEvents(events, 500), 50);
     expect(twice.length).toBeLessThanOrEqual(50);
-    for (const kind of KINDS) expect(totals(twice, kind)).toEqual(totals(events, kind));
+    for (const kind of KINDS)
+      expect(computeTotals(twice, kind)).toEqual(computeTotals(events, kind));
   });
 
   test("combines short events, and leaves long events unchanged", () => {
@@ -74,14 +76,19 @@ describe("merging events", () => {
   });
 
   test("keeps a detail only if all merged events share it", () => {
-    const of = (startMs: number, detail: string) => ({
+    const createStall = (startMs: number, detail: string) => ({
       kind: "stall",
       startMs,
       endMs: startMs + 1,
       detail,
     });
-    expect(mergeEvents([of(0, "debt"), of(1, "debt")], 1)[0]!.detail).toBe("debt");
-    const differing = mergeEvents([of(0, "debt"), of(1, "files"), of(2, "debt")], 1);
+    expect(mergeEvents([createStall(0, "debt"), createStall(1, "debt")], 1)[0]!.detail).toBe(
+      "debt",
+    );
+    const differing = mergeEvents(
+      [createStall(0, "debt"), createStall(1, "files"), createStall(2, "debt")],
+      1,
+    );
     expect(differing).toEqual([{ kind: "stall", startMs: 0, endMs: 3, count: 3, busyMs: 3 }]);
   });
 

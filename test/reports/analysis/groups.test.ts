@@ -8,36 +8,48 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 
-function names(results: readonly Result[]): string[] {
+function listSubjectNames(results: readonly Result[]): string[] {
   return listReportSubjects(results, ["a", "b"]).map(({ name }) => name);
 }
 
-function factored(factors: Row["factors"], over: Partial<Row> = {}): Row {
+function createRowWithFactors(factors: Row["factors"], over: Partial<Row> = {}): Row {
   return makeQuorumRow({ r: 1, w: 1, over: { ...over, ...(factors && { factors }) } });
 }
 
 describe("the subjects of a report", () => {
   test("are named by engine, plus the settings in which they differ", () => {
     const rows = [makeQuorumRow({ r: 1, w: 1 }), makeQuorumRow({ r: 1, w: 1, run: 2 })];
-    expect(names([makeResult(rows)])).toEqual(["memory"]);
+    expect(listSubjectNames([makeResult(rows)])).toEqual(["memory"]);
     const more = [...rows, makeQuorumRow({ r: 1, w: 2 })];
-    expect(names([makeResult(more)])).toEqual(["memory w1", "memory w2"]);
+    expect(listSubjectNames([makeResult(more)])).toEqual(["memory w1", "memory w2"]);
     const cluster = { ...rows[0]!.cluster!, conflicts: "lww", sloppy: true };
     const lww = makeQuorumRow({ r: 1, w: 1, over: { cluster } });
-    expect(names([makeResult([rows[0]!, lww])])).toEqual(["memory dvv", "memory lww sloppy"]);
+    expect(listSubjectNames([makeResult([rows[0]!, lww])])).toEqual([
+      "memory dvv",
+      "memory lww sloppy",
+    ]);
   });
 
   test("have the same name in all results, and equal settings are adjacent", () => {
     const one = makeResult([makeQuorumRow({ r: 1, w: 1 })]);
     const two = makeResult([makeQuorumRow({ r: 2, w: 1 }), makeQuorumRow({ r: 1, w: 1 })]);
-    expect(names([one, two])).toEqual(["memory r1 · a", "memory r1 · b", "memory r2 · b"]);
+    expect(listSubjectNames([one, two])).toEqual([
+      "memory r1 · a",
+      "memory r1 · b",
+      "memory r2 · b",
+    ]);
   });
 
   test("are split by a factor that no other field of the row shows", () => {
-    const told = [factored({ clients: 8 }, { concurrency: 8 }), factored({ clients: 9 })];
-    expect(names([makeResult([told[0]!, { ...told[1]!, concurrency: 9 }])])).toEqual(["memory"]);
-    const skew = [factored({ theta: 0.5 }), factored({ theta: 0.99 })];
-    expect(names([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
+    const byClients = [
+      createRowWithFactors({ clients: 8 }, { concurrency: 8 }),
+      createRowWithFactors({ clients: 9 }),
+    ];
+    expect(
+      listSubjectNames([makeResult([byClients[0]!, { ...byClients[1]!, concurrency: 9 }])]),
+    ).toEqual(["memory"]);
+    const skew = [createRowWithFactors({ theta: 0.5 }), createRowWithFactors({ theta: 0.99 })];
+    expect(listSubjectNames([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
   });
 
   test("are not compared across conditions, which the set titles name", () => {
@@ -55,10 +67,10 @@ describe("the subjects of a report", () => {
   test("are compared without failed runs, and never across targets or faults", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n2"] }];
     const rows = [
-      factored({}),
-      factored({}, { failure: "no node answered" }),
-      factored({}, { target: "processes" }),
-      factored({}, { faults }),
+      createRowWithFactors({}),
+      createRowWithFactors({}, { failure: "no node answered" }),
+      createRowWithFactors({}, { target: "processes" }),
+      createRowWithFactors({}, { faults }),
     ];
     const results = [makeResult(rows)];
     const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
@@ -73,7 +85,7 @@ describe("the subjects of a report", () => {
 
 test("the work of grouping each row does not grow with the number of rows", () => {
   /** Returns the average number of field reads per row that grouping makes. */
-  const readsOf = (count: number, over: (i: number) => Partial<Row>): number => {
+  const countReadsPerRow = (count: number, over: (i: number) => Partial<Row>): number => {
     let reads = 0;
     const rows = Array.from({ length: count }, (_, i) => {
       const row = makeQuorumRow({ r: 1, w: 1, over: over(i) });
@@ -94,5 +106,6 @@ test("the work of grouping each row does not grow with the number of rows", () =
     (i) => ({ engine: `engine ${i}` }),
     (i) => ({ run: i + 1 }),
   ];
-  for (const over of sweeps) expect(readsOf(400, over)).toBeLessThan(1.1 * readsOf(100, over));
+  for (const over of sweeps)
+    expect(countReadsPerRow(400, over)).toBeLessThan(1.1 * countReadsPerRow(100, over));
 });

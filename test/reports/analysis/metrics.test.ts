@@ -16,12 +16,12 @@ import { findProblem, findRowProblems } from "../../../reports/analysis/validity
 import type { Row } from "../../../reports/model/result.ts";
 import { makeRow } from "../fixture.ts";
 
-function withOperation(operation: string, returns: Record<string, number>): Row {
+function createRowWithOperation(operation: string, returns: Record<string, number>): Row {
   return { ...makeRow(), succeeded: 1000, perOperation: [{ operation, count: 1000, returns }] };
 }
 
-const reading = withOperation("READ", { OK: 1000 });
-const writing = withOperation("UPDATE", { OK: 1000 });
+const readRow = createRowWithOperation("READ", { OK: 1000 });
+const writeRow = createRowWithOperation("UPDATE", { OK: 1000 });
 
 describe("the table of metrics", () => {
   test("gives each name and alias one meaning", () => {
@@ -35,24 +35,24 @@ describe("the table of metrics", () => {
   });
 
   test("has a rate including compactions only if their time is known", () => {
-    expect(SETTLED_OPS_PER_SEC.read(reading)).toBe(reading.opsPerSec);
-    expect(SETTLED_OPS_PER_SEC.read(writing)).toBeUndefined();
-    const settled = { ...writing, settled: { ms: 5, opsPerSec: 7 } };
+    expect(SETTLED_OPS_PER_SEC.read(readRow)).toBe(readRow.opsPerSec);
+    expect(SETTLED_OPS_PER_SEC.read(writeRow)).toBeUndefined();
+    const settled = { ...writeRow, settled: { ms: 5, opsPerSec: 7 } };
     expect(SETTLED_OPS_PER_SEC.read(settled)).toBe(7);
-    expect(OPS_PER_SEC.read(settled)).toBe(writing.opsPerSec);
+    expect(OPS_PER_SEC.read(settled)).toBe(writeRow.opsPerSec);
   });
 
   test("derives amplification from the statistics of the engine", () => {
     const bytesWritten = { log: 900, table: 100, compaction: 300 };
     const stats = { bytesWritten, diskBytes: 30, filterNegatives: 99, filterFalsePositives: 1 };
-    const row = { ...reading, samples: [], dataBytes: 20, stats };
+    const row = { ...readRow, samples: [], dataBytes: 20, stats };
     const metrics = [TABLE_WRITE_AMPLIFICATION, SPACE_AMPLIFICATION, FALSE_READS];
     const texts = metrics.map((metric) => formatMetric(metric.unit, metric.read(row)!));
     expect(texts).toEqual(["4.00x", "1.50x", "1.00 %"]);
   });
 
   test("keeps rows with the same run number as separate samples", () => {
-    expect(readSamples([reading, { ...reading, opsPerSec: 1 }], OPS_PER_SEC).size).toBe(2);
+    expect(readSamples([readRow, { ...readRow, opsPerSec: 1 }], OPS_PER_SEC).size).toBe(2);
   });
 
   test.each([
@@ -84,17 +84,17 @@ describe("row problems", () => {
     ["compaction debt", behind, [undefined, undefined, "compactions behind"]],
     ["compaction debt that writes waited for", { ...behind, waitForCompactions: true }, []],
   ])("a row with %s is unusable only for the affected metrics", (_, change, kinds) => {
-    const rows = [reading, { ...reading, ...change }];
+    const rows = [readRow, { ...readRow, ...change }];
     const found = metrics.map((metric) => findProblem(rows, metric)?.kind);
     expect(found).toEqual(metrics.map((_, i) => kinds[i]));
   });
 
   test("a row whose reads miss the loaded records is not comparable", () => {
-    const blind = withOperation("READ", { NOT_FOUND: 1000 });
-    expect(findRowProblems({ ...blind, benchmark: "workloadc" }, OPS_PER_SEC)).toEqual([
+    const allMisses = createRowWithOperation("READ", { NOT_FOUND: 1000 });
+    expect(findRowProblems({ ...allMisses, benchmark: "workloadc" }, OPS_PER_SEC)).toEqual([
       { kind: "not comparable", reason: "not comparable: 100 % of the reads found no record" },
     ]);
-    expect(findRowProblems({ ...blind, benchmark: "readrandom" }, OPS_PER_SEC)).toHaveLength(1);
-    expect(findRowProblems({ ...blind, benchmark: "readmissing" }, OPS_PER_SEC)).toEqual([]);
+    expect(findRowProblems({ ...allMisses, benchmark: "readrandom" }, OPS_PER_SEC)).toHaveLength(1);
+    expect(findRowProblems({ ...allMisses, benchmark: "readmissing" }, OPS_PER_SEC)).toEqual([]);
   });
 });

@@ -8,18 +8,22 @@ import { reportCharts, reportHtml } from "../../../reports/page/report-page.ts";
 import { parseCsv } from "../files/parse-csv.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
-const row = (engine: string, over: Partial<Row> = {}, run = 1) => {
+const createRow = (engine: string, over: Partial<Row> = {}, run = 1) => {
   return makeRow({ engine, run, intervals: 2, over });
 };
-const BLIND = row("blind", { incomparable: "it found 0 keys" });
-const BEHIND = row("behind", { stats: { writeAmplification: 2, compactionDebtBytes: 1e12 } });
+const FOUND_NO_KEYS = createRow("blind", { incomparable: "it found 0 keys" });
+const COMPACTIONS_BEHIND = createRow("behind", {
+  stats: { writeAmplification: 2, compactionDebtBytes: 1e12 },
+});
 
 function readOverall(csv: string): Record<string, string>[] {
   return parseCsv(csv).filter(({ operation }) => operation === "OVERALL");
 }
 
 test("rows.csv gives each problem with the metrics that it affects", () => {
-  const lines = readOverall(formatRowsCsv([makeResult([row("good"), BLIND, BEHIND])], [""]));
+  const lines = readOverall(
+    formatRowsCsv([makeResult([createRow("good"), FOUND_NO_KEYS, COMPACTIONS_BEHIND])], [""]),
+  );
   expect(lines.map(({ problems }) => problems)).toEqual([
     "",
     "not comparable: it found 0 keys (affects all but errors)",
@@ -29,18 +33,18 @@ test("rows.csv gives each problem with the metrics that it affects", () => {
 });
 
 test("medians.csv lists the problems of every run, including failed runs", () => {
-  const rows = [row("a"), row("a", { failure: "killed" }, 2), row("a", {}, 3)];
+  const rows = [createRow("a"), createRow("a", { failure: "killed" }, 2), createRow("a", {}, 3)];
   const [line] = readOverall(formatMediansCsv([makeResult(rows)], [""]));
   expect(line!.problems).toBe("run 2 failed: killed");
 });
 
 test("rows.csv has a column with the value of each metric", () => {
   const stats = {
-    ...row("a").stats,
+    ...createRow("a").stats,
     filterNegatives: 7,
     bytesWritten: { table: 3, compaction: 8 },
   };
-  const full = row("a", { stats, reopenMs: 17, settled: { ms: 1, opsPerSec: 33 } });
+  const full = createRow("a", { stats, reopenMs: 17, settled: { ms: 1, opsPerSec: 33 } });
   const cells = Object.values(readOverall(formatRowsCsv([makeResult([full])], [""]))[0]!);
   const missing = METRICS.filter(({ read }) => {
     return read(full) !== undefined && !cells.includes(String(read(full)));
@@ -49,7 +53,7 @@ test("rows.csv has a column with the value of each metric", () => {
 });
 
 test("each chart of a report marks a store whose work is not comparable", () => {
-  const charts = reportCharts([makeResult([row("good"), BLIND])]);
+  const charts = reportCharts([makeResult([createRow("good"), FOUND_NO_KEYS])]);
   const names = charts.flatMap((chart) => {
     if (chart.kind === "heat") return chart.choices.flatMap(({ options }) => options);
     if (chart.kind === "bars") return chart.bars.map((bar) => `${bar.label} ${bar.problem?.kind}`);
@@ -61,7 +65,7 @@ test("each chart of a report marks a store whose work is not comparable", () => 
 });
 
 test("the tables of a report mark only the metrics that a problem affects", () => {
-  const page = reportHtml([makeResult([BLIND, BEHIND])]);
+  const page = reportHtml([makeResult([FOUND_NO_KEYS, COMPACTIONS_BEHIND])]);
   const findNotes = (id: string) => {
     const [table] = page.slice(page.indexOf(`id="${id}"`)).split("</table>");
     return [...table!.matchAll(/Unusable: ([^<]*)/g)].map(([, text]) => text);

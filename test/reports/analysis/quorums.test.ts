@@ -13,14 +13,14 @@ import { makeQuorumResult, makeQuorumRow } from "../quorum-fixture.ts";
 
 const FAILURE = "CLUSTER_TIMEOUT: no node answered";
 
-function linesOf(rows: readonly Row[]) {
+function buildLines(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   const subjects = listReportSubjects(results, [""]);
   return buildQuorumLines(results, buildComparisonSets(results, subjects), subjects);
 }
 
 /** Returns the cell texts of one table row, without the ranges below the values. */
-function cellsOf(section: string, name: string): string[] {
+function readCells(section: string, name: string): string[] {
   const line = section.slice(section.indexOf(`</span>${name}</span>`));
   const cells = line.slice(0, line.indexOf("</tr>")).matchAll(/<td[^>]*>\s*([^<]*)/g);
   return [...cells].map((match) => match[1]!.replaceAll("\u202f", " ").trim());
@@ -28,7 +28,7 @@ function cellsOf(section: string, name: string): string[] {
 
 describe("the quorum summary", () => {
   test("has one line per setting, which combines its repeats", () => {
-    const lines = linesOf([
+    const lines = buildLines([
       makeQuorumRow({ r: 1, w: 1, run: 1, staleReads: 4000, predicted: 0.05 }),
       makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 5000, predicted: 0.05 }),
       makeQuorumRow({ r: 1, w: 1, run: 3, staleReads: 9000, predicted: 0.05 }),
@@ -49,7 +49,7 @@ describe("the quorum summary", () => {
   test("labels a bar with its conditions if the setting ran under several", () => {
     const few = makeQuorumRow({ r: 1, w: 1, staleReads: 5, over: { records: 1000 } });
     const rows = [few, makeQuorumRow({ r: 1, w: 1, staleReads: 5 }), makeQuorumRow({ r: 2, w: 1 })];
-    expect(createStalenessChart(linesOf(rows))!.bars.map(({ label }) => label)).toEqual([
+    expect(createStalenessChart(buildLines(rows))!.bars.map(({ label }) => label)).toEqual([
       "memory r1, write-read · 1,000 records",
       "memory r1, write-read · 100,000 records",
       "memory r2",
@@ -57,8 +57,8 @@ describe("the quorum summary", () => {
   });
 
   test("is empty without checked reads, and has no RMSE without predictions", () => {
-    expect(linesOf([makeRow()])).toEqual([]);
-    const lines = linesOf([makeQuorumRow({ r: 1, w: 1, staleReads: 10 })]);
+    expect(buildLines([makeRow()])).toEqual([]);
+    const lines = buildLines([makeQuorumRow({ r: 1, w: 1, staleReads: 10 })]);
     expect(computePredictionRmse(lines)).toBeUndefined();
     expect(reportHtml([makeResult([makeRow()])]).includes('id="quorums"')).toBe(false);
   });
@@ -66,8 +66,8 @@ describe("the quorum summary", () => {
   test("lists failed runs with their setting, but excludes them from all values", () => {
     const over = { failure: FAILURE, opsPerSec: 1 };
     const failed = [makeQuorumRow({ r: 1, w: 1, over }), makeQuorumRow({ r: 3, w: 3, over })];
-    const lines = linesOf([...failed, makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 10 })]);
-    expect(lines.map(({ rows, failed: those }) => [rows.length, those.length])).toEqual([
+    const lines = buildLines([...failed, makeQuorumRow({ r: 1, w: 1, run: 2, staleReads: 10 })]);
+    expect(lines.map(({ rows, failed: failedRows }) => [rows.length, failedRows.length])).toEqual([
       [1, 1],
       [0, 1],
     ]);
@@ -83,9 +83,9 @@ describe("the quorum panel of the HTML report", () => {
   const section = page.slice(page.indexOf('id="quorum-staleness"'), page.indexOf('id="set-1"'));
 
   test("shows costs, then staleness, then the settings that differ", () => {
-    const cells = cellsOf(section, "r1 w1");
+    const cells = readCells(section, "r1 w1");
     expect(cells.slice(-7)).toEqual(["9.36 %", "9.00 %", "0", "100 %", "1", "1", "no"]);
-    expect(cellsOf(section, "r2 w2").slice(-3)).toEqual(["2", "2", "yes"]);
+    expect(readCells(section, "r2 w2").slice(-3)).toEqual(["2", "2", "yes"]);
     expect(section).toContain("9.00 %–9.72 %");
     const read = result.rows[0]!.perOperation[0]!.service!.p99;
     expect(cells[2]).toBe(`${(read / 1e6).toFixed(1)} ms`);
@@ -108,9 +108,9 @@ describe("the quorum panel of the HTML report", () => {
     });
     const text = reportHtml([makeResult(rows)]);
     const panel = text.slice(text.indexOf('id="quorums"'));
-    const heads = /<thead>([\s\S]*?)<\/thead>/.exec(panel)![1]!.match(/(?<=<th[^>]*>)[^<]+/g)!;
-    expect(heads.slice(0, 3)).toEqual(["Setting", "ops/s", "Read p50"]);
-    expect(heads.slice(-4)).toEqual(["R", "W", "Engine", "Target"]);
+    const headers = /<thead>([\s\S]*?)<\/thead>/.exec(panel)![1]!.match(/(?<=<th[^>]*>)[^<]+/g)!;
+    expect(headers.slice(0, 3)).toEqual(["Setting", "ops/s", "Read p50"]);
+    expect(headers.slice(-4)).toEqual(["R", "W", "Engine", "Target"]);
     expect(panel).toContain(
       "The same for all settings that have the parameter: N 3 · R+W&gt;N: yes · ",
     );
@@ -142,8 +142,8 @@ describe("the quorum panel of the HTML report", () => {
 
   test("shows a failed run with its reason, which the warnings repeat", () => {
     expect(section).toContain(`1 of 4 runs failed: ${FAILURE}`);
-    const doubts = page.slice(page.indexOf('id="warnings"'), page.indexOf('id="command"'));
-    expect(doubts).toContain(
+    const warnings = page.slice(page.indexOf('id="warnings"'), page.indexOf('id="command"'));
+    expect(warnings).toContain(
       `Failed and excluded from comparisons: r2 w2 write-read run 4: ${FAILURE}`,
     );
   });
@@ -151,12 +151,12 @@ describe("the quorum panel of the HTML report", () => {
   test("shows the clients and stale reads of each data centre", () => {
     const centres = { eu: { reads: 100, staleReads: 5 }, us: { reads: 200, staleReads: 50 } };
     const row = makeQuorumRow({ r: 1, w: 1, staleReads: 55 });
-    const far: Row = {
+    const multiCentre: Row = {
       ...row,
       cluster: { ...row.cluster!, clients: { eu: 8, us: 7 } },
       staleness: { ...row.staleness!, centres },
     };
-    const text = reportHtml([makeResult([far])]);
+    const text = reportHtml([makeResult([multiCentre])]);
     expect(text).toContain("clients in eu 8, us 7");
     expect(text).toMatch(/<th class="n">Stale in eu<\/th><th class="n">Stale in us<\/th>/);
     expect(text).toMatch(/<td>5\.00\s%<\/td><td>25\.0\s%<\/td><\/tr>/);

@@ -13,10 +13,10 @@ import {
 } from "../../../reports/analysis/same-work.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeComparison, makeResult, makeRow } from "../fixture.ts";
-import { CLUSTER, makeMixedRows, threeRuns } from "../mixed-fixture.ts";
+import { CLUSTER, makeMixedRows, makeThreeRuns } from "../mixed-fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 
-function answerOf(rows: readonly Row[]): MixedStoreSummary | undefined {
+function summarize(rows: readonly Row[]): MixedStoreSummary | undefined {
   const results = [makeResult(rows)];
   return summarizeMixedStores(
     buildComparisonSets(results, listReportSubjects(results, labelResults(results))),
@@ -28,28 +28,28 @@ const ENGINE = "standalone lsm (50.0 times, 50.0 to 50.0)";
 const LOSS = "It loses acknowledged writes if 2 machines fail at once.";
 
 test("the cluster is compared with every other store, with confidence intervals", () => {
-  const slow = answerOf(makeMixedRows({}))!;
+  const slow = summarize(makeMixedRows({}))!;
   expect(slow.text).toBe(
     `${NAME} was slower than redis (4.00 times, 4.00 to 4.00) and ${ENGINE}. ${LOSS}`,
   );
   expect(slow.notes).toEqual([expect.stringContaining("95 % confidence")]);
   expect(slow.workloads.map(({ set }) => set.groups.length)).toEqual([3]);
-  expect(answerOf(makeMixedRows({ redis: 1000 }))!.text).toContain(
+  expect(summarize(makeMixedRows({ redis: 1000 }))!.text).toContain(
     `slower than ${ENGINE}; faster than redis (2.00 times, 2.00 to 2.00)`,
   );
-  expect(answerOf(makeMixedRows({ redis: 2010 }))!.text).toContain(
+  expect(summarize(makeMixedRows({ redis: 2010 }))!.text).toContain(
     "; equivalent (within 5 %) to redis",
   );
   const noisy = makeMixedRows({ redis: 2010 }).map((row) => {
     return row.engine === "redis" ? { ...row, opsPerSec: 1000 * row.run } : row;
   });
-  expect(answerOf(noisy)!.text).toMatch(/; inconclusive against redis .*runs of each/);
+  expect(summarize(noisy)!.text).toMatch(/; inconclusive against redis .*runs of each/);
 });
 
 test("the cache size is a property of the store, not of the workload", () => {
   const rows = makeMixedRows({});
-  const large = threeRuns("lsm", 200_000, { target: "engine", cacheBytes: 2 ** 30 });
-  const { workloads } = answerOf([...rows, ...large])!;
+  const large = makeThreeRuns("lsm", 200_000, { target: "engine", cacheBytes: 2 ** 30 });
+  const { workloads } = summarize([...rows, ...large])!;
   const names = workloads.flatMap(({ set }) => set.groups.map(({ subject }) => subject.name));
   expect(names.toSorted()).toEqual([
     "lsm x3 n3 QUORUM processes",
@@ -68,41 +68,41 @@ test.each<[string, Partial<Row>, string]>([
     "requestdistribution uniform",
   ],
   ["with more records", { records: 200_000 }, "200,000 records"],
-])("a store %s is not ranked, and the difference is stated", (_, over, told) => {
-  const { text, notes, workloads } = answerOf(makeMixedRows({}, over))!;
+])("a store %s is not ranked, and the difference is stated", (_, over, difference) => {
+  const { text, notes, workloads } = summarize(makeMixedRows({}, over))!;
   expect(text).toBe(`${NAME} was slower than ${ENGINE}. ${LOSS}`);
-  expect(notes.at(-1)).toContain(`redis (workloada · ${told})`);
+  expect(notes.at(-1)).toContain(`redis (workloada · ${difference})`);
   expect(workloads.map(({ set }) => set.groups.length)).toEqual([2, 1]);
   const two = makeMixedRows({}, over).filter(({ target }) => target !== "engine");
-  expect(answerOf(two)!.text).toMatch(
+  expect(summarize(two)!.text).toMatch(
     /^No ranking: stores are comparable only with the same workload/,
   );
-  expect(answerOf(two)!.text).toContain(told);
+  expect(summarize(two)!.text).toContain(difference);
 });
 
 test("advice to change the durability is given only if the durability differs", () => {
-  const cure =
+  const advice =
     "To rank redis too, change the durability of the server or of " +
     "the other stores so that they match.";
-  expect(answerOf(makeMixedRows({}, { durability: "group" }))!.notes.at(-1)).toContain(cure);
-  const more = answerOf(makeMixedRows({}, { records: 200_000 }))!;
+  expect(summarize(makeMixedRows({}, { durability: "group" }))!.notes.at(-1)).toContain(advice);
+  const more = summarize(makeMixedRows({}, { records: 200_000 }))!;
   expect(more.notes.at(-1)).not.toContain("durability of the server");
 });
 
 test("stores with a single run, or with errors, are not ranked", () => {
   const rows = makeMixedRows({});
-  expect(answerOf(rows.filter(({ run }) => run === 1))!.text).toMatch(
+  expect(summarize(rows.filter(({ run }) => run === 1))!.text).toMatch(
     /^Results from 1 run of each store, not ranked/,
   );
   const failing = rows.map((row) => (row.engine === "redis" ? { ...row, errors: 7 } : row));
-  expect(answerOf(failing)!.text).toMatch(
+  expect(summarize(failing)!.text).toMatch(
     /than standalone lsm .* Not ranked: redis \(7 operations failed\)\.$/,
   );
 });
 
 test("each of several workloads gets its own note", () => {
   const rows = makeMixedRows({});
-  const { text, notes } = answerOf([
+  const { text, notes } = summarize([
     ...rows,
     ...rows.map((row) => ({ ...row, benchmark: "workloadb" })),
   ])!;
@@ -114,9 +114,9 @@ test("each of several workloads gets its own note", () => {
 });
 
 test("there is no mixed summary for a single kind of store, or for virtual time", () => {
-  expect(answerOf(makeComparison(3, ["workloada"], 3).rows)).toBeUndefined();
-  expect(answerOf(makeStartResult().rows)).toBeUndefined();
+  expect(summarize(makeComparison(3, ["workloada"], 3).rows)).toBeUndefined();
+  expect(summarize(makeStartResult().rows)).toBeUndefined();
   const virtual = { target: "sim", cluster: { ...CLUSTER, latency: "lan" } };
-  expect(answerOf([makeRow(), makeRow({ over: virtual })])).toBeUndefined();
-  expect(answerOf(makeMixedRows({}).filter(({ target }) => target === "store"))).toBeUndefined();
+  expect(summarize([makeRow(), makeRow({ over: virtual })])).toBeUndefined();
+  expect(summarize(makeMixedRows({}).filter(({ target }) => target === "store"))).toBeUndefined();
 });

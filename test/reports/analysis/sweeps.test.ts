@@ -6,12 +6,12 @@ import { makeResult, makeRow } from "../fixture.ts";
 
 type Factors = NonNullable<Row["factors"]>;
 
-function varied(factors: Factors, over: Partial<Row> = {}): Row {
+function createRowWithFactors(factors: Factors, over: Partial<Row> = {}): Row {
   const engine = String(factors.engine ?? "lsm");
   return makeRow({ engine, intervals: 2, over: { factors, ...over } });
 }
 
-function sweepsIn(rows: readonly Row[]) {
+function findRowSweeps(rows: readonly Row[]) {
   return findSweeps(listReportSubjects([makeResult(rows)], [""]));
 }
 
@@ -19,8 +19,8 @@ function sweepsIn(rows: readonly Row[]) {
  * Describes each sweep as its title, its setting and its lines. A line is its label followed by "x:
  * number of runs" for each point.
  */
-function shapeOf(rows: readonly Row[]) {
-  return sweepsIn(rows).map(({ title, setting, lines }) => {
+function describeSweeps(rows: readonly Row[]) {
+  return findRowSweeps(rows).map(({ title, setting, lines }) => {
     const points = lines.map((line) => {
       return [line.label, ...line.points.map(({ x, rows }) => `${x}: ${rows.length}`)].join(" ");
     });
@@ -33,14 +33,14 @@ const SIZES = [1024, 64, 256];
 test("a sweep has one line per engine and one point per value, in ascending order", () => {
   const rows = ["lsm", "hashlog", "null"].flatMap((engine) => {
     return SIZES.flatMap((valueBytes) => {
-      return [1, 2].map((run) => varied({ engine, valueBytes }, { run, valueBytes }));
+      return [1, 2].map((run) => createRowWithFactors({ engine, valueBytes }, { run, valueBytes }));
     });
   });
-  expect(shapeOf(rows)).toEqual([
+  expect(describeSweeps(rows)).toEqual([
     ["workloada", "valueBytes", "lsm 64: 2 256: 2 1024: 2", "hashlog 64: 2 256: 2 1024: 2"],
   ]);
   const two = rows.filter(({ valueBytes }) => valueBytes !== 256);
-  expect(shapeOf(two), "two values are too few for a sweep").toEqual([]);
+  expect(describeSweeps(two), "two values are too few for a sweep").toEqual([]);
 });
 
 test("other settings get separate lines, and a second swept setting separate charts", () => {
@@ -49,7 +49,7 @@ test("other settings get separate lines, and a second swept setting separate cha
       return [1, 2, 3, 4].map((clients) => ({ "lsm.tiered": tiered, valueBytes, clients }));
     });
   });
-  const charts = shapeOf(settings.map((each) => varied(each)));
+  const charts = describeSweeps(settings.map((each) => createRowWithFactors(each)));
   expect(charts.map(([title, setting]) => [title, setting])).toEqual([
     ["workloada, valueBytes=64 B".replace(" B", "\u202fB"), "clients"],
     ["workloada, valueBytes=256 B".replace(" B", "\u202fB"), "clients"],
@@ -62,16 +62,21 @@ test("other settings get separate lines, and a second swept setting separate cha
 });
 
 test("a setting that is derived from the swept setting is ignored", () => {
-  const rows = [1, 2, 3].map((size) => varied({ memoryBytes: 4 * size, cacheBytes: size }));
-  expect(shapeOf(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
+  const rows = [1, 2, 3].map((size) =>
+    createRowWithFactors({ memoryBytes: 4 * size, cacheBytes: size }),
+  );
+  expect(describeSweeps(rows)).toEqual([["workloada", "memoryBytes", "lsm 4: 1 8: 1 12: 1"]]);
 });
 
 test("a value at which all runs failed becomes a gap, with the reason", () => {
   const failure = "ENGINE_NO_SPACE: the disk is full";
   const rows = SIZES.map((valueBytes) => {
-    return varied({ valueBytes }, valueBytes === 256 ? { failure, operations: 0 } : {});
+    return createRowWithFactors(
+      { valueBytes },
+      valueBytes === 256 ? { failure, operations: 0 } : {},
+    );
   });
-  const [sweep] = sweepsIn(rows);
+  const [sweep] = findRowSweeps(rows);
   expect(sweep!.lines[0]!.points.map((point) => point.failure)).toEqual([
     undefined,
     failure,
@@ -84,7 +89,7 @@ test("computed rows form a sweep too, even if their sample counts differ", () =>
     const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };
     return makeRow({ engine: "computed", over: { factors, figures: { spread: 1 / tokens } } });
   });
-  expect(shapeOf(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
+  expect(describeSweeps(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
 });
 
 test("rows of `choose`, which are named after their factors, form one sweep", () => {
@@ -95,7 +100,7 @@ test("rows of `choose`, which are named after their factors, form one sweep", ()
       return makeRow({ engine, benchmark, intervals: 2, over: { factors, valueBytes } });
     });
   });
-  expect(shapeOf(rows)).toEqual([
+  expect(describeSweeps(rows)).toEqual([
     ["all combinations", "valueBytes", "lsm 64: 1 256: 1 1024: 1", "lmdb 64: 1 256: 1 1024: 1"],
   ]);
 });
@@ -107,7 +112,7 @@ test("rows of `npm start` form one sweep per workload", () => {
       return makeRow({ benchmark: `${workload}, clients ${clients}`, intervals: 2, over });
     });
   });
-  expect(shapeOf(rows)).toEqual(
+  expect(describeSweeps(rows)).toEqual(
     ["workloada", "workloadc"].map((name) => [name, "clients", "hashlog 1: 1 4: 1 16: 1"]),
   );
 });
@@ -117,19 +122,21 @@ test("rows without factors form sweeps over their fields", () => {
     const elapsedNs = count === 4 ? 1e8 : 1e10;
     return makeRow({ engine: "lmdb", intervals: 2, over: { cores: count, elapsedNs } });
   });
-  expect(shapeOf(cores), "a run that is too short does not show the effect of cores").toEqual([
-    ["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"],
-  ]);
+  expect(
+    describeSweeps(cores),
+    "a run that is too short does not show the effect of cores",
+  ).toEqual([["workloada", "cores", "lmdb 1: 1 2: 1 4: 0"]]);
 });
 
 test("the knee maximises throughput / latency, and requires a point beyond it", () => {
-  const at = (ratePerSec: number) => {
+  const createRowAtRate = (ratePerSec: number) => {
     const opsPerSec = Math.min(ratePerSec, 500);
     const mean = ratePerSec < 500 ? 1e6 : 1e9;
     const latencyNs = { mean, p50: mean, p95: mean, p99: mean, p999: mean, max: mean };
-    return varied({ rate: ratePerSec }, { opsPerSec, latencyNs });
+    return createRowWithFactors({ rate: ratePerSec }, { opsPerSec, latencyNs });
   };
-  const kneeOf = (...rates: number[]) => sweepsIn(rates.map(at))[0]!.lines[0]!.knee;
-  expect(kneeOf(100, 400, 500, 800)).toBe(1);
-  expect(kneeOf(100, 200, 300)).toBeUndefined();
+  const findKnee = (...rates: number[]) =>
+    findRowSweeps(rates.map(createRowAtRate))[0]!.lines[0]!.knee;
+  expect(findKnee(100, 400, 500, 800)).toBe(1);
+  expect(findKnee(100, 200, 300)).toBeUndefined();
 });

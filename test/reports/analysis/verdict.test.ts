@@ -12,45 +12,45 @@ import {
 import type { Loop, Result, Row } from "../../../reports/model/result.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
 
-function verdicts(results: readonly Result[], labels?: readonly string[]) {
+function computeVerdicts(results: readonly Result[], labels?: readonly string[]) {
   const subjects = listReportSubjects(results, labelResults(results, labels));
   return buildComparisonSets(results, subjects).map(computeSetVerdict);
 }
 
 /** Creates one row per rate, numbered run 1, 2, ... */
-function runs(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
+function createRuns(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
   const options = { engine, intervals: 2, operations: ["READ"] };
   return rates.map((opsPerSec, i) => makeRow({ ...options, run: i + 1, opsPerSec, over }));
 }
 
-function places(rows: readonly Row[]): string[][] {
-  const [only] = verdicts([makeResult(rows)]);
+function listRanks(rows: readonly Row[]): string[][] {
+  const [only] = computeVerdicts([makeResult(rows)]);
   return only!.places.map((place) => place.map(({ group }) => group.subject.name));
 }
 
-function text(rows: readonly Row[]): string {
-  return formatOverallVerdict(verdicts([makeResult(rows)])).replaceAll("\u202f", " ");
+function formatVerdict(rows: readonly Row[]): string {
+  return formatOverallVerdict(computeVerdicts([makeResult(rows)])).replaceAll("\u202f", " ");
 }
 
 describe("a ranking", () => {
   test("states the lead with its confidence interval", () => {
-    const rows = [...runs("lmdb", [50, 52, 54]), ...runs("hashlog", [100, 98, 110])];
-    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
-    expect(text(rows)).toBe(
+    const rows = [...createRuns("lmdb", [50, 52, 54]), ...createRuns("hashlog", [100, 98, 110])];
+    expect(listRanks(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    expect(formatVerdict(rows)).toBe(
       "hashlog was fastest: 100 ops/s, 1.97 times lmdb (95 % interval: 1.78 to 2.18). Then " +
         "lmdb at 52.0 ops/s.",
     );
   });
 
   test("finds a lead on a drifting machine, although the ranges overlap", () => {
-    const rows = [...runs("lmdb", [50, 70, 100]), ...runs("hashlog", [61, 84, 119])];
-    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    const rows = [...createRuns("lmdb", [50, 70, 100]), ...createRuns("hashlog", [61, 84, 119])];
+    expect(listRanks(rows)).toEqual([["hashlog"], ["lmdb"]]);
   });
 
   test("is inconclusive for noisy runs, although their ranges do not overlap", () => {
-    const rows = [...runs("lmdb", [50, 70, 89]), ...runs("hashlog", [120, 100, 90])];
-    expect(places(rows)).toEqual([["hashlog", "lmdb"]]);
-    expect(text(rows)).toBe(
+    const rows = [...createRuns("lmdb", [50, 70, 89]), ...createRuns("hashlog", [120, 100, 90])];
+    expect(listRanks(rows)).toEqual([["hashlog", "lmdb"]]);
+    expect(formatVerdict(rows)).toBe(
       "No leader: hashlog at 100 ops/s, lmdb at 70.0 ops/s. hashlog against lmdb is " +
         "inconclusive: 1.51 times lmdb (95 % interval: 0.51 to 4.46); about 11 runs of each " +
         "would decide.",
@@ -58,8 +58,11 @@ describe("a ranking", () => {
   });
 
   test("calls stores equivalent only if the entire interval is within the margin", () => {
-    const rows = [...runs("lmdb", [100, 100.2, 100.1]), ...runs("hashlog", [102, 102.1, 102.3])];
-    expect(text(rows)).toBe(
+    const rows = [
+      ...createRuns("lmdb", [100, 100.2, 100.1]),
+      ...createRuns("hashlog", [102, 102.1, 102.3]),
+    ];
+    expect(formatVerdict(rows)).toBe(
       "No leader: hashlog at 102 ops/s, lmdb at 100 ops/s. hashlog is equivalent (within 5 " +
         "%) to lmdb: 1.02 times lmdb (95 % interval: 1.02 to 1.02).",
     );
@@ -67,13 +70,13 @@ describe("a ranking", () => {
 
   test("names the conclusive pairs within a shared first place", () => {
     const rows = [
-      ...runs("a", [100, 101, 102]),
-      ...runs("b", [99, 100, 101]),
-      ...runs("c", [20, 21, 20]),
-      ...runs("noisy", [15, 95, 40]),
+      ...createRuns("a", [100, 101, 102]),
+      ...createRuns("b", [99, 100, 101]),
+      ...createRuns("c", [20, 21, 20]),
+      ...createRuns("noisy", [15, 95, 40]),
     ];
-    expect(places(rows)).toEqual([["a", "b", "noisy", "c"]]);
-    expect(text(rows)).toBe(
+    expect(listRanks(rows)).toEqual([["a", "b", "noisy", "c"]]);
+    expect(formatVerdict(rows)).toBe(
       "No leader: a at 101 ops/s, b at 100 ops/s, noisy at 40.0 ops/s, c at 20.0 ops/s. a " +
         "against b and noisy is inconclusive: 1.01 times b (95 % interval: 0.33 to 3.07); 100 " +
         "or more runs of each, or longer ones, would be needed to decide. Conclusive: a is " +
@@ -83,9 +86,9 @@ describe("a ranking", () => {
 
   test("exposes its metric and the comparison of any two ranked groups", () => {
     const rows = [50, 100, 900].flatMap((rate, i) => {
-      return runs(["lmdb", "hashlog", "null"][i]!, [rate, rate, rate]);
+      return createRuns(["lmdb", "hashlog", "null"][i]!, [rate, rate, rate]);
     });
-    const [verdict] = verdicts([makeResult(rows)]);
+    const [verdict] = computeVerdicts([makeResult(rows)]);
     const [lmdb, hashlog, harness] = verdict!.set.groups;
     expect(verdict!.metric.name).toBe("opsPerSec");
     expect(verdict!.compare(lmdb!, hashlog!)).toMatchObject({ verdict: "worse", ratio: 0.5 });
@@ -93,114 +96,125 @@ describe("a ranking", () => {
   });
 
   test("includes compactions, even if an unusable store does not report them", () => {
-    const settling = (engine: string, rate: number, opsPerSec: number) => {
-      return runs(engine, [rate, rate, rate], { settled: { ms: 1, opsPerSec } });
+    const createSettledRuns = (engine: string, rate: number, opsPerSec: number) => {
+      return createRuns(engine, [rate, rate, rate], { settled: { ms: 1, opsPerSec } });
     };
-    const rows = [...settling("lazy", 1000, 20), ...settling("eager", 100, 80)];
+    const rows = [...createSettledRuns("lazy", 1000, 20), ...createSettledRuns("eager", 100, 80)];
     const writing = [1, 2, 3].map((run) => makeRow({ engine: "x", run, opsPerSec: 5 }));
     const partial = writing.map((row) => ({ ...row, partial: true }));
-    expect(text([...rows, ...partial])).toMatch(/^eager was fastest, compactions included: 80.0/);
-    expect(text([...rows, ...writing])).toMatch(/^lazy was .* Pending compactions are not counted/);
+    expect(formatVerdict([...rows, ...partial])).toMatch(
+      /^eager was fastest, compactions included: 80.0/,
+    );
+    expect(formatVerdict([...rows, ...writing])).toMatch(
+      /^lazy was .* Pending compactions are not counted/,
+    );
   });
 
   test("excludes a store with a failed run under the same conditions", () => {
     const own = { properties: { skew: "0" }, factors: { skew: 0 } };
     const rows = [
-      ...runs("lmdb", [50, 51, 52], own),
-      ...runs("hashlog", [100, 101, 102], own),
-      ...runs("lsm", [200, 201, 202], own),
+      ...createRuns("lmdb", [50, 51, 52], own),
+      ...createRuns("hashlog", [100, 101, 102], own),
+      ...createRuns("lsm", [200, 201, 202], own),
     ];
     // A run that fails early has neither the engine's version nor the workload's properties.
     const early = { run: 4, failure: "killed", operations: 0, engineVersion: "" };
-    const failed = (skew: number) => runs("lsm", [0], { ...early, factors: { skew } });
-    expect(places([...rows, ...failed(0)])).toEqual([["hashlog"], ["lmdb"]]);
-    expect(text([...rows, ...failed(0)])).toContain("Not ranked: lsm (run 4 failed: killed).");
-    expect(places([...rows, ...failed(1)])[0]).toEqual(["lsm"]);
+    const failed = (skew: number) => createRuns("lsm", [0], { ...early, factors: { skew } });
+    expect(listRanks([...rows, ...failed(0)])).toEqual([["hashlog"], ["lmdb"]]);
+    expect(formatVerdict([...rows, ...failed(0)])).toContain(
+      "Not ranked: lsm (run 4 failed: killed).",
+    );
+    expect(listRanks([...rows, ...failed(1)])[0]).toEqual(["lsm"]);
   });
 
   test("requires several seeds in virtual time", () => {
-    const rows = [...runs("a", [50], { target: "sim" }), ...runs("b", [99], { target: "sim" })];
-    expect(text(rows)).toContain(
+    const rows = [
+      ...createRuns("a", [50], { target: "sim" }),
+      ...createRuns("b", [99], { target: "sim" }),
+    ];
+    expect(formatVerdict(rows)).toContain(
       "not ranked: a simulated run gives different values with a different seed",
     );
   });
 
   test("excludes runs that the time limit ended early", () => {
     const rows = [
-      ...runs("sqlite", [500, 510, 520], { cutShortOf: 1_000_000 }),
-      ...runs("lmdb", [50, 52, 54]),
-      ...runs("hashlog", [100, 90, 110]),
+      ...createRuns("sqlite", [500, 510, 520], { cutShortOf: 1_000_000 }),
+      ...createRuns("lmdb", [50, 52, 54]),
+      ...createRuns("hashlog", [100, 90, 110]),
     ];
-    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
-    expect(text(rows)).toContain("Not ranked: sqlite (ended by the time limit)");
+    expect(listRanks(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    expect(formatVerdict(rows)).toContain("Not ranked: sqlite (ended by the time limit)");
   });
 
   test("explains why a place below the leader is shared", () => {
     const rows = [
-      ...runs("hashlog", [1000, 1010, 1020]),
-      ...runs("a", [40, 44, 42]),
-      ...runs("b", [45, 41, 46]),
-      ...runs("d", [2, 2, 2]),
+      ...createRuns("hashlog", [1000, 1010, 1020]),
+      ...createRuns("a", [40, 44, 42]),
+      ...createRuns("b", [45, 41, 46]),
+      ...createRuns("d", [2, 2, 2]),
     ];
-    expect(places(rows)).toEqual([["hashlog"], ["b", "a"], ["d"]]);
-    expect(text(rows)).toMatch(/\(their order is inconclusive; about \d+ runs of each would/);
+    expect(listRanks(rows)).toEqual([["hashlog"], ["b", "a"], ["d"]]);
+    expect(formatVerdict(rows)).toMatch(
+      /\(their order is inconclusive; about \d+ runs of each would/,
+    );
   });
 
   test.each([1, 2])("is not given with %d runs, and the verdict explains why", (count) => {
     const rows = [
-      ...runs("lmdb", [50, 51].slice(0, count)),
-      ...runs("hashlog", [100, 101].slice(0, count)),
+      ...createRuns("lmdb", [50, 51].slice(0, count)),
+      ...createRuns("hashlog", [100, 101].slice(0, count)),
     ];
-    expect(places(rows)).toEqual([]);
-    expect(text(rows)).toContain("not ranked");
-    expect(text(rows)).toContain("A ranking needs 3 runs of each store.");
-    expect(text(rows)).not.toContain("fastest");
+    expect(listRanks(rows)).toEqual([]);
+    expect(formatVerdict(rows)).toContain("not ranked");
+    expect(formatVerdict(rows)).toContain("A ranking needs 3 runs of each store.");
+    expect(formatVerdict(rows)).not.toContain("fastest");
   });
 
   test("is not given when one store has too few runs", () => {
-    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100])];
-    expect(text(rows)).toBe("No ranking: each store needs 3 runs, but hashlog has 1 run.");
+    const rows = [...createRuns("lmdb", [50, 51, 52]), ...createRuns("hashlog", [100])];
+    expect(formatVerdict(rows)).toBe("No ranking: each store needs 3 runs, but hashlog has 1 run.");
   });
 
   test("excludes the null engine, interrupted rows and rows with errors", () => {
     const rows = [
-      ...runs("null", [9000, 9001, 9002]),
-      ...runs("null valueBytes=10", [9500, 9501, 9502]),
-      ...runs("lmdb", [50, 51, 52]),
-      ...runs("hashlog", [100, 101, 102]),
-      ...runs("rocksdb", [500, 501, 502], { partial: true }),
-      ...runs("sqlite", [600, 601, 602], { errors: 2 }),
+      ...createRuns("null", [9000, 9001, 9002]),
+      ...createRuns("null valueBytes=10", [9500, 9501, 9502]),
+      ...createRuns("lmdb", [50, 51, 52]),
+      ...createRuns("hashlog", [100, 101, 102]),
+      ...createRuns("rocksdb", [500, 501, 502], { partial: true }),
+      ...createRuns("sqlite", [600, 601, 602], { errors: 2 }),
     ];
-    expect(places(rows)).toEqual([["hashlog"], ["lmdb"]]);
+    expect(listRanks(rows)).toEqual([["hashlog"], ["lmdb"]]);
     const harness = "(it measures the harness, not a store)";
-    const left = "rocksdb (interrupted), sqlite (2 operations failed).";
-    expect(text(rows)).toContain(
-      `Not ranked: null ${harness}, null valueBytes=10 ${harness}, ${left}`,
+    const excluded = "rocksdb (interrupted), sqlite (2 operations failed).";
+    expect(formatVerdict(rows)).toContain(
+      `Not ranked: null ${harness}, null valueBytes=10 ${harness}, ${excluded}`,
     );
   });
 
   test("distinguishes errors in runs with faults from other errors", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-    const rows = runs("redis", [100], { errors: 20, faults });
+    const rows = createRuns("redis", [100], { errors: 20, faults });
     // Older rows have no `succeeded` field, and their rate includes failed operations.
     for (const row of rows) delete row.succeeded;
-    expect(text(rows)).toContain("redis (20 operations failed in a run with faults)");
+    expect(formatVerdict(rows)).toContain("redis (20 operations failed in a run with faults)");
   });
 
   test("of runs with faults reports losses, best store first, instead of speed", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-    const judged = (name: string, gone: number, staleReads: number, errors = 0) => {
+    const checked = (name: string, gone: number, staleReads: number, errors = 0) => {
       const counts = { reads: 1000, staleReads, writes: 500, writesMissed: 0, lostUpdates: gone };
       const more = { gone, versionsBehindMax: 0, ownWritesMissed: 0, readsGoneBack: 0 };
       const staleness = { ...counts, ...more, interval: [0, 1] as [number, number] };
-      return runs(name, [100], { errors, faults, staleness });
+      return createRuns(name, [100], { errors, faults, staleness });
     };
     const rows = [
-      ...judged("hashlog", 3, 20),
-      ...judged("sqlite", 0, 10),
-      ...judged("lmdb", 0, 0, 7),
+      ...checked("hashlog", 3, 20),
+      ...checked("sqlite", 0, 10),
+      ...checked("lmdb", 0, 0, 7),
     ];
-    expect(text(rows)).toBe(
+    expect(formatVerdict(rows)).toBe(
       "No acknowledged write was lost, and no read was stale: lmdb (7 operations failed). " +
         "sqlite: 1.00 % of the reads stale. " +
         "hashlog: 3 of 500 acknowledged writes lost, 2.00 % of the reads stale.",
@@ -212,17 +226,20 @@ describe("a ranking", () => {
     const counts = { reads: 0, staleReads: 0, writes: 430, writesMissed: 0, lostUpdates: 500 };
     const more = { gone: 70, goneEarlier: 430, versionsBehindMax: 0 };
     const staleness = { ...counts, ...more, ownWritesMissed: 0, readsGoneBack: 0 };
-    const judged = { ...staleness, interval: [0, 1] as [number, number] };
-    expect(text(runs("redis", [100], { faults, staleness: judged }))).toBe(
+    const checked = { ...staleness, interval: [0, 1] as [number, number] };
+    expect(formatVerdict(createRuns("redis", [100], { faults, staleness: checked }))).toBe(
       "redis: 70 of 430 acknowledged writes lost, 430 writes from before the measurement lost.",
     );
   });
 
   test("is not given if only some stores recorded latencies", () => {
     const off: Partial<Row> = { perOperation: [], intervals: [] };
-    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100, 101, 102], off)];
+    const rows = [
+      ...createRuns("lmdb", [50, 51, 52]),
+      ...createRuns("hashlog", [100, 101, 102], off),
+    ];
     for (const row of rows) if (row.engine === "hashlog") delete row.latencyNs;
-    expect(text(rows)).toContain("latencies were recorded for only some of the stores");
+    expect(formatVerdict(rows)).toContain("latencies were recorded for only some of the stores");
   });
 });
 
@@ -235,18 +252,21 @@ describe("runs are not compared if they differ in", () => {
     ["cache", { cacheBytes: 5 }],
     ["benchmark", { benchmark: "workloadb" }],
   ] satisfies [string, Partial<Row>][])("%s", (_name, over) => {
-    const rows = [...runs("lmdb", [50, 51, 52]), ...runs("hashlog", [100, 101, 102], over)];
-    const found = verdicts([makeResult(rows)]);
+    const rows = [
+      ...createRuns("lmdb", [50, 51, 52]),
+      ...createRuns("hashlog", [100, 101, 102], over),
+    ];
+    const found = computeVerdicts([makeResult(rows)]);
     expect(found).toHaveLength(2);
     for (const verdict of found) expect(verdict.places).toEqual([]);
     expect(new Set(found.map((verdict) => verdict.set.title)).size).toBe(2);
   });
 
   test("hardware", () => {
-    const there = { ...ENVIRONMENT, cpuModel: "Other CPU" };
-    const found = verdicts([
-      makeResult(runs("hashlog", [50, 51, 52])),
-      makeResult(runs("hashlog", [100, 101, 102]), { environment: there }),
+    const otherMachine = { ...ENVIRONMENT, cpuModel: "Other CPU" };
+    const found = computeVerdicts([
+      makeResult(createRuns("hashlog", [50, 51, 52])),
+      makeResult(createRuns("hashlog", [100, 101, 102]), { environment: otherMachine }),
     ]);
     expect(found.map((verdict) => verdict.set.title)).toEqual([
       "workloada · Example CPU 3000",
@@ -268,8 +288,8 @@ describe("an open loop", () => {
 
   test("is ranked by the p99 of the response time, lowest first", () => {
     const rows = [1, 2, 3].flatMap((run) => [row("slow", run, 1e7), row("quick", run, 1000)]);
-    expect(places(rows)).toEqual([["quick"], ["slow"]]);
-    expect(text(rows)).toContain("quick had the lowest p99 response time");
+    expect(listRanks(rows)).toEqual([["quick"], ["slow"]]);
+    expect(formatVerdict(rows)).toContain("quick had the lowest p99 response time");
   });
 
   test("excludes an invalid run from the ranking", () => {
@@ -277,34 +297,38 @@ describe("an open loop", () => {
       row("slow", run, 1e7),
       row("quick", run, 1000, run === 2),
     ]);
-    expect(places(rows)).toEqual([]);
-    expect(text(rows)).toContain("quick (invalid: the load generator was the bottleneck)");
+    expect(listRanks(rows)).toEqual([]);
+    expect(formatVerdict(rows)).toContain("quick (invalid: the load generator was the bottleneck)");
   });
 });
 
 describe("the verdict over several comparison sets", () => {
-  const led = (engine: string, benchmark: string): Row[] => [
-    ...runs(engine, [100, 101, 102], { benchmark }),
-    ...runs("z", [50, 51, 52], { benchmark }),
+  const createRunsLedBy = (engine: string, benchmark: string): Row[] => [
+    ...createRuns(engine, [100, 101, 102], { benchmark }),
+    ...createRuns("z", [50, 51, 52], { benchmark }),
   ];
 
   test("names a store that led in all of them", () => {
-    const rows = [...led("hashlog", "a"), ...led("hashlog", "b"), ...led("hashlog", "c")];
-    expect(text(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
+    const rows = [
+      ...createRunsLedBy("hashlog", "a"),
+      ...createRunsLedBy("hashlog", "b"),
+      ...createRunsLedBy("hashlog", "c"),
+    ];
+    expect(formatVerdict(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
   });
 
   test("counts the sets of each leader, and the tied and unranked sets", () => {
     const rows = [
-      ...led("hashlog", "a"),
-      ...led("hashlog", "b"),
-      ...led("lmdb", "c"),
-      ...runs("x", [1, 2, 3], { benchmark: "d" }),
-      ...runs("y", [1, 2, 3], { benchmark: "d" }),
-      ...runs("x", [1, 2, 3], { benchmark: "e" }),
-      ...runs("x", [10, 12, 11], { benchmark: "f" }),
-      ...runs("y", [12, 10, 12], { benchmark: "f" }),
+      ...createRunsLedBy("hashlog", "a"),
+      ...createRunsLedBy("hashlog", "b"),
+      ...createRunsLedBy("lmdb", "c"),
+      ...createRuns("x", [1, 2, 3], { benchmark: "d" }),
+      ...createRuns("y", [1, 2, 3], { benchmark: "d" }),
+      ...createRuns("x", [1, 2, 3], { benchmark: "e" }),
+      ...createRuns("x", [10, 12, 11], { benchmark: "f" }),
+      ...createRuns("y", [12, 10, 12], { benchmark: "f" }),
     ];
-    expect(text(rows)).toBe(
+    expect(formatVerdict(rows)).toBe(
       "Of 5 ranked comparisons, hashlog led in 2 (a, b); lmdb in 1 (c); the best are " +
         "equivalent (within 5 %) in 1 (d); the result is inconclusive in 1 (f); 100 or more " +
         "runs of each, or longer ones, would be needed to decide. 1 more could not be ranked.",
@@ -312,28 +336,32 @@ describe("the verdict over several comparison sets", () => {
   });
 
   test("reports a clear lead, however many ties there are", () => {
-    const tied = (benchmark: string) => {
-      return ["hashlog", "z"].flatMap((engine) => runs(engine, [1, 2, 3], { benchmark }));
+    const createTiedRuns = (benchmark: string) => {
+      return ["hashlog", "z"].flatMap((engine) => createRuns(engine, [1, 2, 3], { benchmark }));
     };
-    expect(text([...led("hashlog", "a"), ...tied("b"), ...tied("c")])).toContain(
-      "hashlog led in 1 (a)",
-    );
-    expect(text([...tied("b"), ...tied("c")])).toBe(
+    expect(
+      formatVerdict([
+        ...createRunsLedBy("hashlog", "a"),
+        ...createTiedRuns("b"),
+        ...createTiedRuns("c"),
+      ]),
+    ).toContain("hashlog led in 1 (a)");
+    expect(formatVerdict([...createTiedRuns("b"), ...createTiedRuns("c")])).toBe(
       "No store led: the best are equivalent (within 5 %) in both ranked comparisons.",
     );
   });
 
   test("reports that nothing was measured if there are no rows", () => {
-    expect(text([])).toBe("Nothing was measured: the result has no rows.");
+    expect(formatVerdict([])).toBe("Nothing was measured: the result has no rows.");
   });
 });
 
 test("results from one machine are compared by label, grouped by engine", () => {
   const results = [
-    makeResult([...runs("hashlog", [50, 51, 52]), ...runs("lmdb", [5, 6, 7])]),
-    makeResult([...runs("hashlog", [100, 101, 102])]),
+    makeResult([...createRuns("hashlog", [50, 51, 52]), ...createRuns("lmdb", [5, 6, 7])]),
+    makeResult([...createRuns("hashlog", [100, 101, 102])]),
   ];
-  const [verdict] = verdicts(results, ["before", "after"]);
+  const [verdict] = computeVerdicts(results, ["before", "after"]);
   const names = verdict!.set.groups.map((group) => group.subject.name);
   expect(names).toEqual(["hashlog · before", "hashlog · after", "lmdb · before"]);
   expect(verdict!.text).toContain("hashlog · after was fastest");
@@ -349,31 +377,31 @@ test("duplicate result labels are made unique", () => {
 
 test("a beaten store is not a contender, even if it shares first place", () => {
   const rows = [
-    ...runs("lsm", [200, 201, 199, 200, 202, 200]),
-    ...runs("hashlog", [100, 101, 99, 100, 101, 100]),
-    ...runs("wild", [90, 260, 100, 250, 95, 240]),
+    ...createRuns("lsm", [200, 201, 199, 200, 202, 200]),
+    ...createRuns("hashlog", [100, 101, 99, 100, 101, 100]),
+    ...createRuns("wild", [90, 260, 100, 250, 95, 240]),
   ];
-  expect(places(rows)).toEqual([["lsm", "wild", "hashlog"]]);
-  const contenders = listContenders(verdicts([makeResult(rows)])[0]!);
+  expect(listRanks(rows)).toEqual([["lsm", "wild", "hashlog"]]);
+  const contenders = listContenders(computeVerdicts([makeResult(rows)])[0]!);
   expect(contenders.map(({ subject }) => subject.name)).toEqual(["lsm", "wild"]);
 });
 
 test("the summary names the comparison that the fewest runs would decide", () => {
   const rows = Object.entries({ near: [130, 110, 125], far: [140, 60, 105] }).flatMap(
     ([benchmark, rates]) => [
-      ...runs("a", rates, { benchmark }),
-      ...runs("b", [100, 100, 100], { benchmark }),
+      ...createRuns("a", rates, { benchmark }),
+      ...createRuns("b", [100, 100, 100], { benchmark }),
     ],
   );
-  expect(text(rows)).toMatch(
+  expect(formatVerdict(rows)).toMatch(
     /for near, about \d runs of each would decide; deciding all of them needs 100 or more runs/,
   );
 });
 
 test("a store with pending compactions is not ranked when compactions are included", () => {
   const settle = (row: Row) => ({ ...row, settled: { ms: 1, opsPerSec: row.opsPerSec } });
-  const never = runs("never", [900, 910, 905], { compactionLeftBytes: 2 ** 30 });
-  expect(text([...never, ...runs("eager", [100, 101, 99])].map(settle))).toContain(
+  const never = createRuns("never", [900, 910, 905], { compactionLeftBytes: 2 ** 30 });
+  expect(formatVerdict([...never, ...createRuns("eager", [100, 101, 99])].map(settle))).toContain(
     "Not ranked: never (1.00 GiB of compactions were still pending)",
   );
 });
@@ -386,8 +414,11 @@ test("runs whose records could not be read do not show that nothing was lost", (
     gone: 0,
     unread: 4,
   } as Row["staleness"];
-  const rows = runs("lsm", [1], { faults: [{ kind: "kill", atMs: 0, of: ["n1"] }], staleness });
-  expect(text(rows)).toBe(
+  const rows = createRuns("lsm", [1], {
+    faults: [{ kind: "kill", atMs: 0, of: ["n1"] }],
+    staleness,
+  });
+  expect(formatVerdict(rows)).toBe(
     "lsm: no loss was observed, but its runs are unusable (4 " +
       "records could not be read at the end).",
   );

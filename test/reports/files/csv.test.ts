@@ -11,21 +11,21 @@ import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 import { parseCsv } from "./parse-csv.ts";
 
-function rows(list: readonly Row[]): Record<string, string>[] {
+function formatAndParseRows(list: readonly Row[]): Record<string, string>[] {
   return parseCsv(formatRowsCsv([makeResult(list)], ["label"]));
 }
 
 describe("rows.csv", () => {
   test("leaves the cache size of an already running cluster empty", () => {
     const caches = ["processes", "remote"].map(
-      (target) => rows([makeRow({ over: { target } })])[0],
+      (target) => formatAndParseRows([makeRow({ over: { target } })])[0],
     );
     expect(caches.map((line) => line!.cacheBytes)).toEqual(["67108864", ""]);
   });
 
   test("has an overall line, then one line per operation, for each run", () => {
     const list = [makeRow(), makeRow({ run: 2 })];
-    const lines = rows(list);
+    const lines = formatAndParseRows(list);
     expect(lines.map((line) => [line.run, line.operation])).toEqual([
       ["1", "OVERALL"],
       ["1", "READ"],
@@ -47,7 +47,7 @@ describe("rows.csv", () => {
 
   test("has the costs per operation, and empty cells for unavailable metrics", () => {
     const row = makeRow();
-    expect(rows([row])[1]).toMatchObject({
+    expect(formatAndParseRows([row])[1]).toMatchObject({
       cpuNsPerOperation: "2500",
       peakSharedBytes: String(60 * 2 ** 20),
       deviceBytesReadPerOperation: "0",
@@ -55,18 +55,24 @@ describe("rows.csv", () => {
       deviceWriteAmplification: "4",
     });
     const idle = { ...row, operations: 0, costs: { ...row.costs!, userBytesWritten: 0 } };
-    expect(rows([idle])[0]).toMatchObject({ cpuNsPerOperation: "", deviceWriteAmplification: "" });
+    expect(formatAndParseRows([idle])[0]).toMatchObject({
+      cpuNsPerOperation: "",
+      deviceWriteAmplification: "",
+    });
     const { costs: _, ...old } = row;
-    expect(rows([old])[0]).toMatchObject({ cpuNsPerOperation: "", peakAnonymousBytes: "" });
+    expect(formatAndParseRows([old])[0]).toMatchObject({
+      cpuNsPerOperation: "",
+      peakAnonymousBytes: "",
+    });
   });
 
   test("has a cluster's size and consistency settings, which are otherwise empty", () => {
     const shape = { nodes: 5, n: 3, level: "QUORUM", conflicts: "dvv", fanOut: "all" };
-    const [cluster] = rows([makeRow({ over: { cluster: shape } })]);
+    const [cluster] = formatAndParseRows([makeRow({ over: { cluster: shape } })]);
     expect(cluster).toMatchObject({ clusterNodes: "5", clusterN: "3", clusterR: "" });
     expect(cluster).toMatchObject({ clusterLevel: "QUORUM", clusterFanOut: "all" });
-    const [alone] = rows([makeRow()]);
-    expect(alone).toMatchObject({ clusterNodes: "", clusterConflicts: "" });
+    const [standalone] = formatAndParseRows([makeRow()]);
+    expect(standalone).toMatchObject({ clusterNodes: "", clusterConflicts: "" });
   });
 
   test("has an experiment's factors, faults, staleness, availability and failure", () => {
@@ -75,9 +81,9 @@ describe("rows.csv", () => {
       { kind: "slow", atMs: 7000, of: ["n3"] },
     ];
     const over = { faults, availability: 0.985, factors: { skew: "zipf", r: 1 } };
-    const judged = makeQuorumRow({ r: 1, w: 2, staleReads: 2000, predicted: 0.021, over });
+    const checked = makeQuorumRow({ r: 1, w: 2, staleReads: 2000, predicted: 0.021, over });
     const failed = makeQuorumRow({ r: 2, w: 2, over: { failure: "CLUSTER_TIMEOUT: none" } });
-    const lines = rows([judged, failed]);
+    const lines = formatAndParseRows([checked, failed]);
     expect(lines[0]).toMatchObject({
       target: "sim",
       clusterLatency: "wan",
@@ -91,7 +97,7 @@ describe("rows.csv", () => {
       staleFraction: "0.02",
       predictedStaleFraction: "0.021",
       judgedLostUpdates: "0",
-      staleFractionLow: String(judged.staleness!.interval[0]),
+      staleFractionLow: String(checked.staleness!.interval[0]),
       behindP99Ms: "31",
       failure: "",
     });
@@ -107,7 +113,7 @@ describe("rows.csv", () => {
       invalid: true,
     } as const;
     const row = makeRow({ loop });
-    const [overall] = rows([row]);
+    const [overall] = formatAndParseRows([row]);
     expect(overall).toMatchObject({ loop: "open", arrivals: "poisson", invalid: "true" });
     expect(Number(overall!.responseP50Ns)).toBe(row.latencyNs!.p50);
     expect(Number(overall!.serviceP50Ns)).toBeLessThan(row.latencyNs!.p50);
@@ -116,18 +122,18 @@ describe("rows.csv", () => {
   test.each(["=1+1", "+1", "-1", "@x", "\tx", "\rx", "＝1"])(
     "escapes text that a spreadsheet would run as a formula: %j",
     (engine) => {
-      expect(rows([makeRow({ engine })])[0]!.engine).toBe(`'${engine}`);
+      expect(formatAndParseRows([makeRow({ engine })])[0]!.engine).toBe(`'${engine}`);
     },
   );
 
   test("preserves quotes, commas and line breaks", () => {
     const engine = 'my "own", engine\nof two lines';
-    expect(rows([makeRow({ engine })])[0]!.engine).toBe(engine);
+    expect(formatAndParseRows([makeRow({ engine })])[0]!.engine).toBe(engine);
   });
 
   test("does not escape a negative number", () => {
     const row = makeRow({ over: { warmup: { operations: 0, ms: -1 } } });
-    expect(rows([row])[0]!.warmupMs).toBe("-1");
+    expect(formatAndParseRows([row])[0]!.warmupMs).toBe("-1");
   });
 });
 
@@ -250,9 +256,9 @@ describe("events.csv and samples.csv", () => {
   });
 
   test("have one line per sample, and a column for each statistic of any run", () => {
-    const of = (stats: Record<string, number>) => [{ atMs: 0, stats }];
-    const first = makeRow({ over: { samples: of({ diskBytes: 5 }) } });
-    const second = makeRow({ run: 2, over: { samples: of({ stalls: 1, engine: 9 }) } });
+    const createSamples = (stats: Record<string, number>) => [{ atMs: 0, stats }];
+    const first = makeRow({ over: { samples: createSamples({ diskBytes: 5 }) } });
+    const second = makeRow({ run: 2, over: { samples: createSamples({ stalls: 1, engine: 9 }) } });
     const lines = parseCsv(formatSamplesCsv([makeResult([first, second])], ["label"]));
     expect(lines.map(({ run, atMs, diskBytes, stalls }) => [run, atMs, diskBytes, stalls])).toEqual(
       [

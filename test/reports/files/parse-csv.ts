@@ -10,6 +10,6 @@ export function parseCsv(text: string): Record<string, string>[] {
     rows.at(-1)!.push(match[1]!.replace(/^"(.*)"$/s, "$1").replaceAll('""', '"'));
     if (match[2] === "\n") rows.push([]);
   }
-  const [head, ...lines] = rows.filter((row) => row.length > 0);
-  return lines.map((line) => Object.fromEntries(head!.map((name, i) => [name, line[i]!])));
+  const [header, ...lines] = rows.filter((row) => row.length > 0);
+  return lines.map((line) => Object.fromEntries(header!.map((name, i) => [name, line[i]!])));
 }

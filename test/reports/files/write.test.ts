@@ -23,7 +23,7 @@ const saveResult = (file: string, result: Result) => writeFileSync(file, JSON.st
 const writeReport = (to: string, results: readonly Result[], options?: ReportOptions) =>
   writeBy(to, results, [saveResult, writeFileSync], options);
 
-const OPEN = {
+const OPEN_LOOP = {
   kind: "open",
   arrivals: "poisson",
   ratePerSec: 5000,
@@ -64,7 +64,7 @@ describe("writeReport", () => {
   });
 
   test("writes the response times of an open loop to separate files", async () => {
-    const row = makeRow({ loop: OPEN });
+    const row = makeRow({ loop: OPEN_LOOP });
     const paths = await writeReport(dir, [makeResult([row])]);
     expect(paths.hlogs.map((path) => basename(path))).toEqual([
       "hashlog-workloada-run1.hlog",
@@ -77,33 +77,33 @@ describe("writeReport", () => {
   });
 
   test("writes the same logs with and without recorded maxima", async () => {
-    const row = makeRow({ loop: OPEN });
-    const maximaOf = (histograms: Readonly<Record<string, string>>) =>
+    const row = makeRow({ loop: OPEN_LOOP });
+    const computeMaxima = (histograms: Readonly<Record<string, string>>) =>
       Object.fromEntries(Object.entries(histograms).map(([k, v]) => [k, decodeBase64(v).max]));
     const intervals = row.intervals.map((interval) => ({
       ...interval,
-      serviceMaxNs: maximaOf(interval.serviceHistograms!),
-      responseMaxNs: maximaOf(interval.responseHistograms!),
+      serviceMaxNs: computeMaxima(interval.serviceHistograms!),
+      responseMaxNs: computeMaxima(interval.responseHistograms!),
     }));
-    const logsOf = async (of: Row) => {
-      const { hlogs } = await writeReport(dir, [makeResult([of])]);
+    const writeAndReadLogs = async (input: Row) => {
+      const { hlogs } = await writeReport(dir, [makeResult([input])]);
       return hlogs.map((path) => readFileSync(path, "utf8"));
     };
-    expect(await logsOf({ ...row, intervals })).toEqual(await logsOf(row));
+    expect(await writeAndReadLogs({ ...row, intervals })).toEqual(await writeAndReadLogs(row));
   });
 
   test("makes file names safe and unique, whatever the engines are called", async () => {
     const engines = ["../../evil", "a/b", "a:b", "A:B", ".hidden", "x".repeat(300), "<script>"];
     const rows = engines.map((engine) => makeRow({ engine, intervals: 2 }));
     const paths = await writeReport(dir, [makeResult(rows)]);
-    const home = join(dir, "histograms");
+    const histogramDir = join(dir, "histograms");
     expect(paths.hlogs).toHaveLength(engines.length);
     expect(new Set(paths.hlogs.map((path) => path.toLowerCase())).size).toBe(engines.length);
     for (const path of [...paths.hlogs, ...paths.hgrms]) {
-      expect(dirname(path)).toBe(home);
+      expect(dirname(path)).toBe(histogramDir);
       expect(basename(path)).toMatch(/^[A-Za-z0-9_][A-Za-z0-9._-]{0,140}$/);
     }
-    expect(readdirSync(home)).toHaveLength(2 * engines.length);
+    expect(readdirSync(histogramDir)).toHaveLength(2 * engines.length);
   });
 
   test("puts differing settings and the run number into file names", async () => {
@@ -119,7 +119,7 @@ describe("writeReport", () => {
 
   test("finds a unique file name for equally named rows in constant time", async () => {
     const lowered = vi.spyOn(String.prototype, "toLowerCase");
-    const callsOf = async (count: number) => {
+    const countCallsPerRow = async (count: number) => {
       const rows = Array.from({ length: count }, () => makeRow({ intervals: 1 }));
       lowered.mockClear();
       const { hgrms } = await writeBy(dir, [makeResult(rows)], [() => {}, () => {}]);
@@ -127,7 +127,7 @@ describe("writeReport", () => {
       expect(new Set(hgrms).size).toBe(count);
       return calls / count;
     };
-    expect(await callsOf(80)).toBeLessThan(1.5 * (await callsOf(20)));
+    expect(await countCallsPerRow(80)).toBeLessThan(1.5 * (await countCallsPerRow(20)));
     lowered.mockRestore();
   });
 

@@ -9,17 +9,17 @@ import {
 } from "../../../reports/hdr/codec.ts";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
-  cellOf,
   decode,
   encode,
-  envelope,
-  hex,
-  inflated,
+  findCell,
+  fromHex,
+  inflateEnvelope,
   recordAll,
   SEED,
   toHex,
   V0_RANGE,
   V2_HEADER_REST,
+  wrapInEnvelope,
 } from "./support.ts";
 
 describe("the V2 encoding", () => {
@@ -33,8 +33,8 @@ describe("the V2 encoding", () => {
     const java = `1c849313 0000001f 00000000 00000002 0000000000000001 001fffffffffffff
       3ff0000000000000
       020206a50402890880c0a8ca9a3ac3250202fb010202fd0f02fd1702fb0102`;
-    expect(toHex(encode(histogram))).toBe(toHex(hex(java)));
-    const decoded = decode(hex(java));
+    expect(toHex(encode(histogram))).toBe(toHex(fromHex(java)));
+    const decoded = decode(fromHex(java));
     expect(decoded.equals(histogram)).toBe(true);
     expect(decoded.highestTrackableValue).toBe(Number.MAX_SAFE_INTEGER);
     expect(decoded.totalCount).toBe(1000000000013);
@@ -49,13 +49,15 @@ describe("the V2 encoding", () => {
     const histogram = recordAll([5, 1024, 123456, 3599999999], options);
     const java = `1c849313 0000000a 00000000 00000003 00000000000003e8 00000000d693a400
       3ff0000000000000 020002db030283d70102`;
-    expect(toHex(encode(histogram))).toBe(toHex(hex(java)));
-    const decoded = decode(hex(java));
+    expect(toHex(encode(histogram))).toBe(toHex(fromHex(java)));
+    const decoded = decode(fromHex(java));
     expect([decoded.min, decoded.max, decoded.mean]).toEqual([0, 3600809983, 899971648]);
     expect(decoded.standardDeviation).toBe(1558724345.4986942);
     const empty = `1c849313 00000001 ${V2_HEADER_REST} 00`;
-    expect(toHex(encode(new Histogram({ highestTrackableValue: 3.6e9 })))).toBe(toHex(hex(empty)));
-    expect(decode(hex(empty)).totalCount).toBe(0);
+    expect(toHex(encode(new Histogram({ highestTrackableValue: 3.6e9 })))).toBe(
+      toHex(fromHex(empty)),
+    );
+    expect(decode(fromHex(empty)).totalCount).toBe(0);
   });
 
   test("gives the same maximum and sum without decoding, even across layouts", () => {
@@ -86,8 +88,8 @@ describe("the V2 encoding", () => {
     const histogram = recordAll([42], { highestTrackableValue: 2 });
     const text = encodeBase64(histogram);
     expect(text).toMatch(/^HISTFAAA/);
-    const theirs = "HISTFAAAAB542pNpmSzMwMDAxAABzFCaEUoz2X+AMIKZAEARAtM=";
-    expect(toHex(encode(histogram))).toBe(toHex(inflated(theirs)));
+    const reference = "HISTFAAAAB542pNpmSzMwMDAxAABzFCaEUoz2X+AMIKZAEARAtM=";
+    expect(toHex(encode(histogram))).toBe(toHex(inflateEnvelope(reference)));
   });
 });
 
@@ -109,10 +111,10 @@ describe("a round trip", () => {
         decodeBase64(encodeBase64(histogram)),
         decodeBase64(encodeBase64(histogram).replaceAll("=", "")),
       ];
-      for (const twin of decoded) {
-        expect(twin.equals(histogram)).toBe(true);
-        expect(twin.highestTrackableValue).toBe(histogram.highestTrackableValue);
-        expect(twin.summary()).toEqual(histogram.summary());
+      for (const copy of decoded) {
+        expect(copy.equals(histogram)).toBe(true);
+        expect(copy.highestTrackableValue).toBe(histogram.highestTrackableValue);
+        expect(copy.summary()).toEqual(histogram.summary());
       }
     });
     fc.assert(property, { seed: SEED, numRuns: 200 });
@@ -120,9 +122,9 @@ describe("a round trip", () => {
 
   test("preserves a histogram with 5 significant digits", () => {
     const histogram = recordAll([3, 123_456_789, 123_457_890, 2 ** 40], { significantDigits: 5 });
-    const twin = decodeBase64(encodeBase64(histogram));
-    expect(twin.equals(histogram)).toBe(true);
-    expect(twin.valueAtPercentile(50)).toBe(cellOf(histogram, 123_456_789).high);
+    const copy = decodeBase64(encodeBase64(histogram));
+    expect(copy.equals(histogram)).toBe(true);
+    expect(copy.valueAtPercentile(50)).toBe(findCell(histogram, 123_456_789).high);
   });
 });
 
@@ -131,24 +133,24 @@ describe("the V0 and V1 encodings", () => {
   expected.record(0);
   expected.recordCount(1, 2);
   expected.recordCount(3, 3);
-  const words: Record<string, string> = {
+  const countsByWordSize: Record<string, string> = {
     2: "0001 0002 0000 0003",
     4: "00000001 00000002 00000000 00000003",
     8: "0000000000000001 0000000000000002 0000000000000000 0000000000000003",
   };
 
   test.each(["2", "4", "8"])("are decoded with %s-byte words", (size) => {
-    const counts = words[size]!;
+    const counts = countsByWordSize[size]!;
     const length = (Number(size) * 4).toString(16).padStart(8, "0");
-    const v0 = hex(`1c8493${size}8 ${V0_RANGE} 0000000000000099 ${counts}`);
-    const v1 = hex(`1c8493${size}1 ${length} ${V2_HEADER_REST} ${counts}`);
+    const v0 = fromHex(`1c8493${size}8 ${V0_RANGE} 0000000000000099 ${counts}`);
+    const v1 = fromHex(`1c8493${size}1 ${length} ${V2_HEADER_REST} ${counts}`);
     const decoded = [
       decode(v0),
       decode(v1),
-      decode(envelope(`1c8493${size}9`, deflateSync(v0))),
-      decode(envelope(`1c8493${size}2`, deflateSync(v1))),
+      decode(wrapInEnvelope(`1c8493${size}9`, deflateSync(v0))),
+      decode(wrapInEnvelope(`1c8493${size}2`, deflateSync(v1))),
       // Later encoders use the lowest bit of the word size as a flag.
-      decode(hex(`1c8493${Number(size) + 1}1 ${length} ${V2_HEADER_REST} ${counts}`)),
+      decode(fromHex(`1c8493${Number(size) + 1}1 ${length} ${V2_HEADER_REST} ${counts}`)),
     ];
     for (const histogram of decoded) {
       expect(histogram.equals(expected)).toBe(true);
@@ -158,7 +160,10 @@ describe("the V0 and V1 encodings", () => {
 
   test("may have a count beyond 32 bits, which is read as Java reads it", () => {
     const histogram = decode(
-      hex(`1c849388 ${V0_RANGE} 0000000000000006 ${words[8]!.slice(0, -16)} 0000000100000003`),
+      fromHex(
+        `1c849388 ${V0_RANGE} 0000000000000006 ` +
+          `${countsByWordSize[8]!.slice(0, -16)} 0000000100000003`,
+      ),
     );
     expect(histogram.totalCount).toBe(4294967302);
     expect(histogram.mean).toBe(2.9999999983701855);

@@ -2,8 +2,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Histogram } from "../../../reports/hdr/histogram.ts";
 import {
-  cellOf,
-  errorOf,
+  catchHistogramError,
+  findCell,
   type HistogramOptions,
   recordAll,
   recordCorrected,
@@ -57,8 +57,8 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
   });
 
   test("returns exactly the same statistics as the Java library", () => {
-    const figures = corrected.valuesAtPercentiles([50, 75, 90, 99, 99.9]);
-    expect(figures).toEqual([1000, 50003967, 80019455, 98041855, 99811327]);
+    const percentileValues = corrected.valuesAtPercentiles([50, 75, 90, 99, 99.9]);
+    expect(percentileValues).toEqual([1000, 50003967, 80019455, 98041855, 99811327]);
     expect(corrected.max).toBe(100007935);
     expect(corrected.min).toBe(1000);
     expect(corrected.mean).toBe(25003006.6994);
@@ -93,7 +93,9 @@ describe("percentiles", () => {
     expect(histogram.valueAtPercentile(-3)).toBe(5003);
     expect(histogram.valueAtPercentile(100)).toBe(8003);
     expect(histogram.valueAtPercentile(150)).toBe(8003);
-    expect(errorOf(() => histogram.valueAtPercentile(Number.NaN)).code).toBe("HDR_RANGE");
+    expect(catchHistogramError(() => histogram.valueAtPercentile(Number.NaN)).code).toBe(
+      "HDR_RANGE",
+    );
   });
 
   test("match those of a sorted array to within the histogram's resolution", () => {
@@ -107,7 +109,7 @@ describe("percentiles", () => {
       const low = sorted[Math.max(0, Math.ceil(rank - 1e-9) - 1)]!;
       const high = sorted[Math.min(values.length - 1, Math.max(0, Math.ceil(rank + 1e-9) - 1))]!;
       const found = histogram.valueAtPercentile(percentile);
-      expect([low, high].map((value) => cellOf(histogram, value).high)).toContain(found);
+      expect([low, high].map((value) => findCell(histogram, value).high)).toContain(found);
       expect(found - low).toBeLessThanOrEqual(Math.max(1, found / 1000));
     });
     fc.assert(property, { seed: SEED, numRuns: 500 });
@@ -121,15 +123,15 @@ describe("cells (ranges of values that share a counter)", () => {
     expect(histogram.bucketCount).toBe(22);
     expect(new Histogram({ highestTrackableValue: 2 ** 32 }).bucketCount).toBe(23);
     const sizes = [1, 1025, 2047, 2048, 2500, 8191, 8192, 10000].map(
-      (value) => cellOf(histogram, value).size,
+      (value) => findCell(histogram, value).size,
     );
     expect(sizes).toEqual([1, 1, 1, 2, 2, 4, 8, 8]);
-    expect(cellOf(histogram, 10007).low).toBe(10000);
-    expect(cellOf(histogram, 10009).low).toBe(10008);
-    expect(cellOf(histogram, 10000).high).toBe(10007);
-    expect(cellOf(histogram, 10000).high + 1).toBe(10008);
-    expect(cellOf(histogram, 10002).middle).toBe(10004);
-    expect(cellOf(histogram, 4).middle).toBe(4);
+    expect(findCell(histogram, 10007).low).toBe(10000);
+    expect(findCell(histogram, 10009).low).toBe(10008);
+    expect(findCell(histogram, 10000).high).toBe(10007);
+    expect(findCell(histogram, 10000).high + 1).toBe(10008);
+    expect(findCell(histogram, 10002).middle).toBe(10004);
+    expect(findCell(histogram, 4).middle).toBe(4);
   });
 
   test("contain the recorded value, for every layout", () => {
@@ -144,17 +146,17 @@ describe("cells (ranges of values that share a counter)", () => {
       const twin = new Histogram({ ...options, highestTrackableValue });
       twin.recordCount(value, 1);
       expect(twin.equals(histogram)).toBe(true);
-      expect(cellOf(histogram, value).low).toBeLessThanOrEqual(value);
-      expect(cellOf(histogram, value).high).toBeGreaterThanOrEqual(value);
-      expect(histogram.max).toBe(cellOf(histogram, value).high);
-      expect(histogram.min).toBe(cellOf(histogram, value).low);
+      expect(findCell(histogram, value).low).toBeLessThanOrEqual(value);
+      expect(findCell(histogram, value).high).toBeGreaterThanOrEqual(value);
+      expect(histogram.max).toBe(findCell(histogram, value).high);
+      expect(histogram.min).toBe(findCell(histogram, value).low);
       expect([...histogram.recordedCells()]).toEqual([
         { lowestValue: histogram.min, highestValue: histogram.max, count: 1 },
       ]);
-      const next = cellOf(histogram, value).high + 1;
-      if (next <= Number.MAX_SAFE_INTEGER) expect(cellOf(histogram, next).low).toBe(next);
+      const next = findCell(histogram, value).high + 1;
+      if (next <= Number.MAX_SAFE_INTEGER) expect(findCell(histogram, next).low).toBe(next);
       const unit = 2 ** histogram.layout.unitMagnitude;
-      const error = cellOf(histogram, value).size;
+      const error = findCell(histogram, value).size;
       expect(error).toBeLessThanOrEqual(Math.max(unit, value / 10 ** histogram.significantDigits));
     });
     fc.assert(property, { seed: SEED, numRuns: 300 });
@@ -166,7 +168,9 @@ describe("cells (ranges of values that share a counter)", () => {
     expect(histogram.totalCount).toBe(10);
     for (const value of edges) {
       expect(histogram.countBetween(value, value), `${value}`).toBeGreaterThan(0);
-      expect(cellOf(histogram, value).low).toBe(value - (value % cellOf(histogram, value).size));
+      expect(findCell(histogram, value).low).toBe(
+        value - (value % findCell(histogram, value).size),
+      );
     }
     expect(histogram.max).toBe(Number.MAX_SAFE_INTEGER);
     expect(histogram.highestTrackableValue).toBe(Number.MAX_SAFE_INTEGER);
@@ -182,13 +186,19 @@ describe("range", () => {
     const histogram = recordAll([7], fixedRange);
     const before = histogram.copy();
     for (const value of [-1, -0.5, Number.NaN, Infinity, 2 ** 53, 2 ** 40]) {
-      expect(errorOf(() => histogram.record(value)).code, `${value}`).toBe("HDR_RANGE");
-      expect(errorOf(() => histogram.recordCount(value, 2)).code, `${value}`).toBe("HDR_RANGE");
+      expect(catchHistogramError(() => histogram.record(value)).code, `${value}`).toBe("HDR_RANGE");
+      expect(catchHistogramError(() => histogram.recordCount(value, 2)).code, `${value}`).toBe(
+        "HDR_RANGE",
+      );
     }
     for (const count of [-1, 0.5, Number.NaN, Number.MAX_SAFE_INTEGER]) {
-      expect(errorOf(() => histogram.recordCount(7, count)).code, `${count}`).toBe("HDR_RANGE");
+      expect(catchHistogramError(() => histogram.recordCount(7, count)).code, `${count}`).toBe(
+        "HDR_RANGE",
+      );
     }
-    expect(errorOf(() => histogram.add(recordAll([1, 2 ** 40]))).code).toBe("HDR_RANGE");
+    expect(catchHistogramError(() => histogram.add(recordAll([1, 2 ** 40]))).code).toBe(
+      "HDR_RANGE",
+    );
     expect(histogram.equals(before)).toBe(true);
   });
 
@@ -205,7 +215,7 @@ describe("range", () => {
       { highestTrackableValue: Number.NaN },
     ];
     for (const options of wrong) {
-      expect(errorOf(() => new Histogram(options)).code, JSON.stringify(options)).toBe(
+      expect(catchHistogramError(() => new Histogram(options)).code, JSON.stringify(options)).toBe(
         "HDR_OPTION",
       );
     }
@@ -296,7 +306,7 @@ describe("operations on histograms", () => {
     expect(histogram.totalCount).toBe(2 ** 33 + 2);
     const full = new Histogram();
     full.recordCount(1, Number.MAX_SAFE_INTEGER - 10);
-    expect(errorOf(() => full.add(histogram)).code).toBe("HDR_RANGE");
+    expect(catchHistogramError(() => full.add(histogram)).code).toBe("HDR_RANGE");
     expect(full.totalCount).toBe(Number.MAX_SAFE_INTEGER - 10);
   });
 });

@@ -10,20 +10,20 @@ import {
 } from "../../../reports/hdr/interval-log.ts";
 import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { errorOf, recordAll } from "./support.ts";
+import { catchHistogramError, recordAll } from "./support.ts";
 
 const START_MS = 1441812279474;
 
 const payload = encodeBase64(recordAll([42]));
 
 /** Returns the offset and start time of each interval that passes the filter. */
-function times(text: string, filter: LogFilter = {}): [number, number][] {
+function readTimes(text: string, filter: LogFilter = {}): [number, number][] {
   const intervals = [...new IntervalLogReader(text).intervals(filter)];
   return intervals.map((interval) => [interval.offsetSeconds, interval.startSeconds]);
 }
 
-function logErrorOf(text: string): HistogramError {
-  return errorOf(() => summarizeLog(text));
+function catchLogError(text: string): HistogramError {
+  return catchHistogramError(() => summarizeLog(text));
 }
 
 describe("writing", () => {
@@ -91,50 +91,50 @@ describe("timestamps", () => {
   const start = "#[StartTime: 1441812279.474 (seconds since epoch), some date]\n";
 
   test("small timestamps are offsets from the start", () => {
-    expect(times(start + line("0.127") + line("5.132"))).toEqual([
+    expect(readTimes(start + line("0.127") + line("5.132"))).toEqual([
       [0.127, 1441812279.601],
       [5.132, 1441812284.606],
     ]);
   });
 
   test("timestamps within a year of the start time are absolute", () => {
-    expect(times(start + line("1441812280.474"))).toEqual([[1, 1441812280.474]]);
+    expect(readTimes(start + line("1441812280.474"))).toEqual([[1, 1441812280.474]]);
     const year = 365 * 24 * 3600;
     // Exactly one year before the start is still absolute; anything earlier is an offset.
-    expect(times(start + line(String(1441812279.474 - year)))[0]![0]).toBe(-year);
+    expect(readTimes(start + line(String(1441812279.474 - year)))[0]![0]).toBe(-year);
     const offset = 1441812279 - year - 1;
-    expect(times(start + line(String(offset)))[0]![0]).toBe(offset);
+    expect(readTimes(start + line(String(offset)))[0]![0]).toBe(offset);
   });
 
   test("a BaseTime comment, even one of zero, is added to every timestamp", () => {
     const base = "#[BaseTime: 1441812279.000 (seconds since epoch)]\n";
-    expect(times(base + start + line("1.474"))).toEqual([[1, 1441812280.474]]);
+    expect(readTimes(base + start + line("1.474"))).toEqual([[1, 1441812280.474]]);
     const zero = "#[BaseTime: 0.000 (seconds since epoch)]\n";
-    expect(times(zero + start + line("1441812281.474"))[0]![0]).toBe(2);
+    expect(readTimes(zero + start + line("1441812281.474"))[0]![0]).toBe(2);
   });
 
   test("trailing white space and empty lines are ignored", () => {
-    expect(times(`${start}  \n${line("0.5").replace("\n", "  \r\n")}\n\n`)).toHaveLength(1);
+    expect(readTimes(`${start}  \n${line("0.5").replace("\n", "  \r\n")}\n\n`)).toHaveLength(1);
   });
 
   test("a log without a StartTime comment starts at its first interval", () => {
     const text = line("1441812280.5") + line("1441812282.5");
-    expect(times(text)).toEqual([
+    expect(readTimes(text)).toEqual([
       [0, 1441812280.5],
       [2, 1441812282.5],
     ]);
     expect(summarizeLog(text).startTimeSeconds).toBe(1441812280.5);
-    expect(times(line("7.5") + line("8.5"))).toEqual([
+    expect(readTimes(line("7.5") + line("8.5"))).toEqual([
       [0, 7.5],
       [1, 8.5],
     ]);
     const base = "#[BaseTime: 1441812279.000 (seconds since epoch)]\n";
-    expect(times(base + line("3.5"))).toEqual([[0, 1441812282.5]]);
+    expect(readTimes(base + line("3.5"))).toEqual([[0, 1441812282.5]]);
   });
 
   test("the second of two concatenated logs uses its own start time", () => {
     const later = start.replace("1441812279.474", "1441812379.474");
-    expect(times(start + line("0.5") + later + line("0.5")).map(([offset]) => offset)).toEqual([
+    expect(readTimes(start + line("0.5") + later + line("0.5")).map(([offset]) => offset)).toEqual([
       0.5, 100.5,
     ]);
   });
@@ -142,7 +142,7 @@ describe("timestamps", () => {
   test("a time filter includes both of its bounds exactly", () => {
     for (const shift of [0, 1441812279.474]) {
       const text = start + [5, 5.132, 19.131, 20].map((at) => line(String(at + shift))).join("");
-      const kept = (filter: LogFilter) => times(text, filter).map(([offset]) => offset);
+      const kept = (filter: LogFilter) => readTimes(text, filter).map(([offset]) => offset);
       expect(kept({ fromSeconds: 5.132, toSeconds: 19.131 })).toEqual([5.132, 19.131]);
       expect(kept({ fromSeconds: 5, toSeconds: 20 })).toEqual([5, 5.132, 19.131, 20]);
       expect(kept({ fromSeconds: 5.133 })).toEqual([19.131, 20]);
@@ -152,11 +152,11 @@ describe("timestamps", () => {
 
   test("a filter can select a tag, and excluded intervals are not decoded", () => {
     const text = `${start}Tag=A,${line("1")}${line("2")}Tag=B,3,1,1,damaged\n`;
-    const offsets = (filter: LogFilter) => times(text, filter).map(([offset]) => offset);
+    const offsets = (filter: LogFilter) => readTimes(text, filter).map(([offset]) => offset);
     expect(offsets({ tag: "A" })).toEqual([1]);
     expect(offsets({ tag: null })).toEqual([2]);
     expect(offsets({ toSeconds: 2 })).toEqual([1, 2]);
-    expect(logErrorOf(text).line).toBe(4);
+    expect(catchLogError(text).line).toBe(4);
   });
 });
 
@@ -181,7 +181,7 @@ test.each([
 ])("the column header %s is not read as an interval", (names) => {
   const log = `${names}\n0.1,1.0,2.8,${payload}\n`;
   expect(summarizeLog(log + log).intervals).toBe(2);
-  expect(logErrorOf(`${names},more,and more\n`).message).toContain("line 1");
+  expect(catchLogError(`${names},more,and more\n`).message).toContain("line 1");
 });
 
 describe("an invalid line is reported with its line number", () => {
@@ -197,12 +197,12 @@ describe("an invalid line is reported with its line number", () => {
     ["an invalid start time", `#[StartTime: yesterday (seconds since epoch)]`],
     ["free text", `hello`],
   ])("%s", (_, line) => {
-    const error = logErrorOf(`#comment\n\n1,1,1,${payload}\n${line}\n`);
+    const error = catchLogError(`#comment\n\n1,1,1,${payload}\n${line}\n`);
     expect([error.code, error.line]).toEqual(["HDR_LOG", 4]);
   });
 
   test("the histogram's decoding error is kept as the cause", () => {
-    const cause = logErrorOf(`1,1,1,${payload.slice(0, 12)}\n`).cause as HistogramError;
+    const cause = catchLogError(`1,1,1,${payload.slice(0, 12)}\n`).cause as HistogramError;
     expect([cause.code, cause.position]).toEqual(["HDR_FORMAT", 4]);
   });
 });
@@ -211,8 +211,8 @@ test("a corrupt log is either summarised or rejected with HDR_LOG", () => {
   const lines = ["", "Tag=A,", "Tag=B,"].map((tag, i) => `${tag}${i}.5,1.0,42.0,${payload}\n`);
   fuzz({
     samples: [Buffer.from(formatLogHeader({ startTimeMs: START_MS }) + lines.join(""))],
-    refusals: ["HDR_LOG"],
-    takes(input) {
+    rejectionCodes: ["HDR_LOG"],
+    accepts(input) {
       const text = Buffer.from(input).toString();
       const { intervals, tags, startTimeSeconds } = summarizeLog(text);
       assert.strictEqual(

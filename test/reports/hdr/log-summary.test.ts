@@ -83,8 +83,8 @@ describe.skipIf(!vectors)("published logs of HdrHistogram (needs RINGBENCH_VECTO
       },
     ],
     ["tagged-Log.logV2.hlog", {}, { intervals: 42, totalCount: 32290 }],
-  ])("%s %o", (name, filter, figures) => {
-    expect(summarizeLog(read(name), filter)).toMatchObject(figures);
+  ])("%s %o", (name, filter, expected) => {
+    expect(summarizeLog(read(name), filter)).toMatchObject(expected);
   });
 
   test("both tags of the tagged log have the same statistics", () => {

@@ -16,7 +16,7 @@ export function recordAll(values: readonly number[], options: HistogramOptions =
 }
 
 /** Returns the HistogramError that the action throws. Other errors are rethrown. */
-export function errorOf(action: () => unknown): HistogramError {
+export function catchHistogramError(action: () => unknown): HistogramError {
   try {
     action();
   } catch (error) {
@@ -27,7 +27,7 @@ export function errorOf(action: () => unknown): HistogramError {
 }
 
 /** Parses hexadecimal digits, ignoring white space. */
-export function hex(text: string): Uint8Array {
+export function fromHex(text: string): Uint8Array {
   return Uint8Array.from(Buffer.from(text.replaceAll(/\s/g, ""), "hex"));
 }
 
@@ -36,13 +36,13 @@ export function toHex(bytes: Uint8Array): string {
 }
 
 /** Strips the 8-byte envelope of a compressed histogram and inflates its contents. */
-export function inflated(base64: string): Uint8Array {
+export function inflateEnvelope(base64: string): Uint8Array {
   return inflateSync(Buffer.from(base64, "base64").subarray(8));
 }
 
 /** Returns the uncompressed V2 payload. */
 export function encode(histogram: Histogram): Uint8Array {
-  return inflated(encodeBase64(histogram));
+  return inflateEnvelope(encodeBase64(histogram));
 }
 
 export function encodeCompressed(histogram: Histogram): Uint8Array {
@@ -54,9 +54,9 @@ export function decode(bytes: Uint8Array): Histogram {
 }
 
 /** Builds a compressed histogram: the cookie, the length and the given zlib bytes. */
-export function envelope(cookie: string, contents: Uint8Array): Uint8Array {
+export function wrapInEnvelope(cookie: string, contents: Uint8Array): Uint8Array {
   const length = contents.length.toString(16).padStart(8, "0");
-  return Uint8Array.from([...hex(cookie), ...hex(length), ...contents]);
+  return Uint8Array.from([...fromHex(cookie), ...fromHex(length), ...contents]);
 }
 
 /** Header fields: 3 significant digits, lowest value 1, highest value one hour in microseconds. */
@@ -64,7 +64,7 @@ export const V0_RANGE = "00000003 0000000000000001 00000000d693a400";
 export const V2_HEADER_REST = `00000000 ${V0_RANGE} 3ff0000000000000`;
 
 /** Returns the cell of `value`: the range of values that share its counter. */
-export function cellOf({ layout }: Histogram, value: number) {
+export function findCell({ layout }: Histogram, value: number) {
   const index = layout.indexOf(value);
   const [low, high] = [layout.valueAt(index), layout.highestAt(index)];
   return { low, high, size: layout.sizeAt(index), middle: layout.medianAt(index) };

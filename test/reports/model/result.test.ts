@@ -3,7 +3,7 @@ import { parseResult, resultJsonSchema } from "../../../reports/index.ts";
 import { ReportError } from "../../../reports/model/document.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
-function errorOf(text: string): ReportError {
+function catchParseError(text: string): ReportError {
   try {
     parseResult(text, "x/result.json");
   } catch (error) {
@@ -13,7 +13,7 @@ function errorOf(text: string): ReportError {
   return expect.fail("expected parseResult to throw");
 }
 
-function changed(change: (result: Record<string, unknown>) => void): string {
+function serialiseWithChange(change: (result: Record<string, unknown>) => void): string {
   const result = structuredClone(makeResult([makeRow()])) as unknown as Record<string, unknown>;
   change(result);
   return JSON.stringify(result);
@@ -33,11 +33,11 @@ describe("parseResult", () => {
     expect(parseResult(JSON.stringify(result))).toEqual(result);
     const wrong = structuredClone(result);
     wrong.rows[0]!.events![0]!.startMs = "soon" as unknown as number;
-    expect(errorOf(JSON.stringify(wrong)).field).toBe("rows[0].events[0].startMs");
+    expect(catchParseError(JSON.stringify(wrong)).field).toBe("rows[0].events[0].startMs");
   });
 
   test("rejects invalid JSON with REPORT_JSON", () => {
-    const error = errorOf("{");
+    const error = catchParseError("{");
     expect(error.code).toBe("REPORT_JSON");
     expect(error.message).toMatch(/^x\/result\.json is not JSON: [^\n]+$/);
   });
@@ -48,7 +48,7 @@ describe("parseResult", () => {
     ['{"schemaVersion":99}', "99"],
     ['{"schemaVersion":"1"}', '"1"'],
   ])("rejects %s with REPORT_VERSION", (text, named) => {
-    const error = errorOf(text);
+    const error = catchParseError(text);
     expect(error.code).toBe("REPORT_VERSION");
     expect(error.message).toContain(named);
     expect(error.message).toContain("version 1");
@@ -80,7 +80,7 @@ describe("parseResult", () => {
       "rows[0].durability",
     ],
   ])("names an invalid field in a one-line message (%#)", (change, field) => {
-    const error = errorOf(changed(change));
+    const error = catchParseError(serialiseWithChange(change));
     expect(error.code).toBe("REPORT_SCHEMA");
     expect(error.field).toBe(field);
     expect(error.message).toMatch(/^[^\n]+$/);

@@ -7,7 +7,7 @@ import type { Result } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeQuorumResult, makeQuorumRow, makeStartResult } from "../quorum-fixture.ts";
 import { findChromium } from "./browser.ts";
-import { reportPages, unfold } from "./browser-page.ts";
+import { setUpReportPages, unfold } from "./browser-page.ts";
 
 const executable = findChromium();
 
@@ -25,12 +25,12 @@ function makeFullResult(): Result {
     return makeRow({ loop: { ...open, invalid: false }, intervals: 2 });
   });
   const failed = makeQuorumRow({ r: 1, w: 1, run: 3, over: { failure: "no node answered" } });
-  const told = makeRow({ engine: "lsm", over: { events, faults, errors: 3 } });
-  return makeResult([...makeQuorumResult(1).rows, failed, ...loads, told]);
+  const rowWithEvents = makeRow({ engine: "lsm", over: { events, faults, errors: 3 } });
+  return makeResult([...makeQuorumResult(1).rows, failed, ...loads, rowWithEvents]);
 }
 
 describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () => {
-  const pages = reportPages(executable);
+  const pages = setUpReportPages(executable);
 
   test("axe-core finds no violations in the light or the dark theme", async () => {
     await pages.open([fullResult], "light");
@@ -39,35 +39,35 @@ describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () 
     })`);
     const axe = fileURLToPath(import.meta.resolve("axe-core/axe.min.js"));
     await pages.page.evaluate(readFileSync(axe, "utf8"));
-    const found = (options: object) =>
+    const findViolations = (options: object) =>
       pages.page.evaluate(`axe.run(${JSON.stringify(options)}).then(({ violations }) =>
         violations.map(({ id, help, nodes }) =>
           [id, help, nodes.length, ...nodes.slice(0, 3).map((node) => node.html)].join(" | ")))`);
     const background = "getComputedStyle(document.body).backgroundColor";
     const light = await pages.page.evaluate(background);
-    expect(await found({})).toEqual([]);
+    expect(await findViolations({})).toEqual([]);
     // The dark theme has the same elements, so only the colour rules run again.
     await pages.page.emulateMedia({ colorScheme: "dark" });
     expect(await pages.page.evaluate(background)).not.toBe(light);
-    expect(await found({ runOnly: COLOUR_RULES })).toEqual([]);
+    expect(await findViolations({ runOnly: COLOUR_RULES })).toEqual([]);
   });
 
   test("only scrollable tables overflow, at phone and at desktop width", async () => {
     await pages.load([fullResult]);
-    const wide = `[...document.querySelectorAll("main *")]
+    const listOverflowing = `[...document.querySelectorAll("main *")]
       .filter((each) => each.getBoundingClientRect().right > innerWidth + 1)
       .filter((each) => !each.closest(".scroll"))
       .map((each) => each.outerHTML.slice(0, 120))`;
-    const expectWhole = async () => {
+    const expectNothingClipped = async () => {
       for (const width of [390, 1280]) {
         await pages.page.setViewportSize({ width, height: 800 });
-        await expect.poll(() => pages.page.evaluate(wide)).toEqual([]);
+        await expect.poll(() => pages.page.evaluate(listOverflowing)).toEqual([]);
         expect(await pages.page.evaluate("document.documentElement.scrollWidth")).toBe(width);
       }
     };
-    await expectWhole();
+    await expectNothingClipped();
     await unfold(pages.page);
-    await expectWhole();
+    await expectNothingClipped();
   });
 
   test("the summary fits on the first screen, and the folded page on ten screens", async () => {
@@ -84,18 +84,18 @@ describe.skipIf(!executable)("accessibility of the report (needs Chromium)", () 
   test("the theme selector and the data tables work with the keyboard", async () => {
     await pages.open([fullResult]);
     const { keyboard } = pages.page;
-    const focused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
+    const readFocused = (read: string) => pages.page.evaluate(`document.activeElement.${read}`);
     await keyboard.press("Tab");
-    expect(await focused("name")).toBe("theme");
+    expect(await readFocused("name")).toBe("theme");
     await keyboard.press("ArrowRight");
-    expect(await focused("value")).toBe("light");
+    expect(await readFocused("value")).toBe("light");
     expect(await pages.page.evaluate("document.documentElement.dataset.theme")).toBe("light");
     const summary = pages.page.locator("details.figures:has(#quorum-staleness-table) summary");
     await summary.focus();
     await keyboard.press("Enter");
     await expect.poll(() => pages.page.locator("#quorum-staleness-table tr").count()).toBe(10);
     await keyboard.press("Tab");
-    expect(await focused("id"), "a scrollable table receives the focus").toBe(
+    expect(await readFocused("id"), "a scrollable table receives the focus").toBe(
       "quorum-staleness-table",
     );
   });

@@ -9,7 +9,7 @@ import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeStartResult } from "../quorum-fixture.ts";
 
 /** Returns a choice in which hashlog leads, memory ties, lsm is inconclusive and lmdb loses. */
-function choice(over: Partial<Choice> = {}): Choice {
+function makeChoice(overrides: Partial<Choice> = {}): Choice {
   return {
     answer: { engines: ["hashlog", "memory"], text: "Recommended: hashlog or memory." },
     rows: [
@@ -23,13 +23,13 @@ function choice(over: Partial<Choice> = {}): Choice {
     undecided: [["lsm", "hashlog"]],
     harness: { engine: "null", opsPerSec: 4_000_000 },
     starts: 4,
-    ...over,
+    ...overrides,
   };
 }
 
 const ENGINES = ["hashlog", "memory", "lsm", "lmdb"];
 
-function chosen(choices: Readonly<Record<string, Choice>>): Result {
+function makeResultWithChoices(choices: Readonly<Record<string, Choice>>): Result {
   const rows = Object.keys(choices).flatMap((benchmark) => {
     return ENGINES.map((engine) => makeRow({ engine, benchmark, operations: ["READ"] }));
   });
@@ -37,14 +37,14 @@ function chosen(choices: Readonly<Record<string, Choice>>): Result {
 }
 
 /** Returns the text of the answer (everything above the first section) and its table's cells. */
-function topOf(result: Result) {
+function readTop(result: Result) {
   const page = reportHtml([result]).replaceAll("\u202f", " ");
   const top = page.slice(page.indexOf('<div class="verdict"'), page.indexOf("<section"));
   expect(
     /<\/header>\s*<div class="verdict"/.test(page),
     "the answer directly follows the header",
   ).toBe(true);
-  const textOf = (markup: string) =>
+  const stripTags = (markup: string) =>
     markup
       .replace(/<[^>]*>/g, " ")
       .replace(/\s+/g, " ")
@@ -52,11 +52,11 @@ function topOf(result: Result) {
   const table = /<table[\s\S]*?<\/table>/.exec(page)![0];
   expect(top.includes(table), "the first table is in the answer").toBe(true);
   const rows = table.split("<tr>").slice(1);
-  return { text: textOf(top), rows: rows.map((row) => row.split(/<\/t[dh]>/).map(textOf)) };
+  return { text: stripTags(top), rows: rows.map((row) => row.split(/<\/t[dh]>/).map(stripTags)) };
 }
 
 test("with several workloads, each engine has a row of throughputs and labels", () => {
-  const scans = choice({
+  const scans = makeChoice({
     answer: { engines: ["lsm"], text: "Recommended: lsm." },
     undecided: [],
     rows: [
@@ -65,7 +65,9 @@ test("with several workloads, each engine has a row of throughputs and labels", 
       { engine: "memory", opsPerSec: 20, misses: ["memory < 1 GB"] },
     ],
   });
-  const { text, rows } = topOf(chosen({ workloada: choice(), workloade: scans }));
+  const { text, rows } = readTop(
+    makeResultWithChoices({ workloada: makeChoice(), workloade: scans }),
+  );
   expect(text).toMatch(
     /^The leader varied with the workload: hashlog or memory for workloada; lsm for workloade\. /,
   );
@@ -81,12 +83,14 @@ test("with several workloads, each engine has a row of throughputs and labels", 
 });
 
 test("recommends an engine that never loses, unless a comparison is inconclusive", () => {
-  const sure = choice({ undecided: [] });
-  const open = topOf(chosen({ workloada: choice(), workloadb: choice() }));
-  expect(open.text).toMatch(
+  const conclusive = makeChoice({ undecided: [] });
+  const inconclusive = readTop(
+    makeResultWithChoices({ workloada: makeChoice(), workloadb: makeChoice() }),
+  );
+  expect(inconclusive.text).toMatch(
     /^hashlog led in each of the 2 workloads, but other engines may be as fast: more trials/,
   );
-  const { text } = topOf(chosen({ workloada: sure, workloadb: sure }));
+  const { text } = readTop(makeResultWithChoices({ workloada: conclusive, workloadb: conclusive }));
   expect(text).toMatch(/^Recommended: hashlog\. No engine was faster in any of the 2 workloads\. /);
 });
 
@@ -95,15 +99,17 @@ test("shows the durability of an engine that ran at a different level", () => {
     { engine: "hashlog", opsPerSec: 90 },
     { engine: "lmdb", opsPerSec: 45, durability: "group" },
   ];
-  const one = topOf(chosen({ mix: choice({ rows }) }));
+  const one = readTop(makeResultWithChoices({ mix: makeChoice({ rows }) }));
   expect(one.rows[2]![0]).toBe("lmdb (group)");
   expect(one.text).toContain("lmdb (group): slower than hashlog; runs at durability group");
-  const two = topOf(chosen({ workloada: choice({ rows }), workloadb: choice({ rows }) }));
+  const two = readTop(
+    makeResultWithChoices({ workloada: makeChoice({ rows }), workloadb: makeChoice({ rows }) }),
+  );
   expect(two.rows.map(([name]) => name)).toContain("lmdb (group)");
 });
 
 test("with one workload, shows the relevant metrics first and why each engine lost", () => {
-  const { text, rows } = topOf(chosen({ mix: choice() }));
+  const { text, rows } = readTop(makeResultWithChoices({ mix: makeChoice() }));
   expect(text).toMatch(
     /^Recommended: hashlog or memory\. The memory engine also persists its data to disk; /,
   );
@@ -111,8 +117,10 @@ test("with one workload, shows the relevant metrics first and why each engine lo
   expect(rows[1]).toEqual(["hashlog led", "90.0 k", ""]);
   expect(text).toContain("Engine Reads, p99 Time to reopen hashlog led 4.00 µs 12.0 ms");
   const requirements = [{ wish: "read p99 < 1 ms", verdict: "kept" as const }];
-  const asked = choice({ rows: choice().rows.map((row) => ({ ...row, wishes: requirements })) });
-  expect(topOf(chosen({ mix: asked })).rows[0]).toEqual([
+  const withRequirements = makeChoice({
+    rows: makeChoice().rows.map((row) => ({ ...row, wishes: requirements })),
+  });
+  expect(readTop(makeResultWithChoices({ mix: withRequirements })).rows[0]).toEqual([
     ...["Engine", "Operations/s", "Reads, p99", ""],
   ]);
   expect(text).toContain("lsm: inconclusive against hashlog");
@@ -120,20 +128,20 @@ test("with one workload, shows the relevant metrics first and why each engine lo
 });
 
 test("lists the failures if every engine failed", () => {
-  const failed = choice({
+  const failed = makeChoice({
     answer: { engines: [], text: "No engine could be measured." },
     rows: [{ engine: "lsm", failure: "disk full" }],
   });
-  const { text, rows } = topOf(makeResult([], { choices: { mix: failed } }));
+  const { text, rows } = readTop(makeResult([], { choices: { mix: failed } }));
   expect(text).toMatch(/^No engine could be measured\. .* lsm: excluded: disk full$/);
   expect(rows[1]![0]).toBe("lsm");
 });
 
 test("without choices, shows the verdict computed from the runs in the same table", () => {
-  const several = topOf(makeComparison(2, ["workloada", "workloadb"], 3));
+  const several = readTop(makeComparison(2, ["workloada", "workloadb"], 3));
   expect(several.text).toMatch(/^hashlog led in both ranked comparisons/);
   expect(several.rows[1]!.slice(0, 3)).toEqual(["hashlog", "best 1.23 M", "best 1.23 M"]);
-  const one = topOf(makeComparison(2, ["workloada"], 3));
+  const one = readTop(makeComparison(2, ["workloada"], 3));
   expect(one.text).toMatch(/^hashlog was fastest: 1\.23 M ops\/s/);
   expect(one.rows[1]!.slice(0, 2)).toEqual(["hashlog best", "1.23 M"]);
 });
@@ -142,10 +150,10 @@ test("engines and simulated clusters never share a table or a chart", () => {
   const page = reportHtml([makeStartResult()]);
   const tables = page.match(/<table[\s\S]*?<\/table>/g)!;
   const has = (text: string, names: readonly string[]) => names.some((name) => text.includes(name));
-  const [ofEngines, ofClusters] = [[">hashlog<"], [">r1 w1<"]];
-  expect(tables.filter((table) => has(table, ofEngines)).length).toBeGreaterThan(6);
-  expect(tables.filter((table) => has(table, ofClusters)).length).toBeGreaterThan(2);
-  expect(tables.filter((table) => has(table, ofEngines) && has(table, ofClusters))).toEqual([]);
+  const [engineCells, clusterCells] = [[">hashlog<"], [">r1 w1<"]];
+  expect(tables.filter((table) => has(table, engineCells)).length).toBeGreaterThan(6);
+  expect(tables.filter((table) => has(table, clusterCells)).length).toBeGreaterThan(2);
+  expect(tables.filter((table) => has(table, engineCells) && has(table, clusterCells))).toEqual([]);
   const data = /id="ringbench-data">(.*?)<\/script>/s.exec(page)![1]!;
   for (const { id, series = [], bars = [] } of JSON.parse(data).charts) {
     const labels: string[] = [...series, ...bars].map(({ label }) => label);
@@ -170,7 +178,7 @@ test("without choices, the table has the throughput that includes pending compac
   const rows = ["lsm", "lmdb"].map((engine) => {
     return makeRow({ engine, opsPerSec: 6540, over: { settled: { ms: 90, opsPerSec: 6000 } } });
   });
-  const { text, rows: table } = topOf(makeResult(rows));
+  const { text, rows: table } = readTop(makeResult(rows));
   expect(table[1]!.slice(0, 2)).toEqual(["lsm", "6.00 k"]);
   expect(text).toMatch(/Without compactions .*lsm .*6\.54 k/);
 });

@@ -5,22 +5,30 @@ import type { Result } from "../../../reports/model/result.ts";
 import { EVENT_COLOURS, UNKNOWN_EVENT } from "../../../reports/page/palette.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
-import { colours, expectDrawn, reportPages } from "./browser-page.ts";
+import { expectDrawn, listDatasetColours, setUpReportPages } from "./browser-page.ts";
 
 const executable = findChromium();
 
 describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
-  const pages = reportPages(executable);
+  const pages = setUpReportPages(executable);
 
   /** Returns two stores. The first reports every kind of event, and some unknown kinds. */
-  function toldResult(): Result {
-    const at = (kind: string, startMs: number, lastMs: number) => {
-      return { kind, startMs, endMs: startMs + lastMs, detail: `the ${kind}`, bytes: 2048 };
+  function makeResultWithEvents(): Result {
+    const makeEvent = (kind: string, startMs: number, durationMs: number) => {
+      return { kind, startMs, endMs: startMs + durationMs, detail: `the ${kind}`, bytes: 2048 };
     };
     const events = [
-      ...[at("flush", 1000, 400), at("compaction", 1500, 2000), at("merge", 2500, 900)],
-      ...[at("snapshot", 3500, 800), at("stall", 3000, 500), at("constructor", 5000, 600)],
-      at("node-away", 4200, 900),
+      ...[
+        makeEvent("flush", 1000, 400),
+        makeEvent("compaction", 1500, 2000),
+        makeEvent("merge", 2500, 900),
+      ],
+      ...[
+        makeEvent("snapshot", 3500, 800),
+        makeEvent("stall", 3000, 500),
+        makeEvent("constructor", 5000, 600),
+      ],
+      makeEvent("node-away", 4200, 900),
       { kind: "compaction", startMs: 5500 },
     ];
     const samples = [0, 1000, 2000, 6000].map((atMs) => {
@@ -33,7 +41,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
   }
 
   test.each(["light", "dark"] as const)("events are drawn under the lines, %s", async (theme) => {
-    await pages.open([toldResult()], theme);
+    await pages.open([makeResultWithEvents()], theme);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(
       canvases.filter(({ id }) => id !== "set-1-answered"),
@@ -41,7 +49,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
     );
     const known = Object.values(EVENT_COLOURS).map((colour) => colour[theme]);
     for (const id of ["set-1-throughput", "set-1-latency"]) {
-      const drawn = colours(canvases.filter((each) => each.id === id));
+      const drawn = listDatasetColours(canvases.filter((each) => each.id === id));
       expect(drawn).toEqual(expect.arrayContaining(known));
       expect(drawn).toContain(UNKNOWN_EVENT[theme]);
     }
@@ -57,9 +65,9 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
   });
 
   test("an event is a band from start to end, and a stall also shades the plot", async () => {
-    await pages.open([toldResult()]);
+    await pages.open([makeResultWithEvents()]);
     // Returns the alpha of the pixel at time `seconds` and at the y given by the expression `from`.
-    const opacityAt = (seconds: number, from: string) =>
+    const readOpacity = (seconds: number, from: string) =>
       pages.page.evaluate(`(() => {
         const chart = Chart.getChart("set-1-throughput");
         const { scales, ctx, currentDevicePixelRatio: ratio } = chart;
@@ -69,22 +77,22 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
         return copy.getImageData(x * ratio, (${from}) * ratio, 1, 1).data[3];
       })()`);
     const compaction = "scales.lanes.getPixelForValue(1) + 3";
-    expect(await opacityAt(2.4, compaction)).toBeGreaterThan(90);
-    expect(await opacityAt(3.4, compaction)).toBeGreaterThan(90);
-    expect(await opacityAt(3.7, compaction)).toBe(0);
+    expect(await readOpacity(2.4, compaction)).toBeGreaterThan(90);
+    expect(await readOpacity(3.4, compaction)).toBeGreaterThan(90);
+    expect(await readOpacity(3.7, compaction)).toBe(0);
     const killed = "scales.lanes.getPixelForValue(0) + 3";
-    expect(await opacityAt(5.35, killed)).toBeGreaterThan(90);
-    expect(await opacityAt(5.5, killed)).toBe(0);
+    expect(await readOpacity(5.35, killed)).toBeGreaterThan(90);
+    expect(await readOpacity(5.5, killed)).toBe(0);
     const plot = "scales.y.top + 4";
-    expect(await opacityAt(5.35, plot)).toBeGreaterThan(10);
-    expect(await opacityAt(3.3, plot)).toBeGreaterThan(20);
-    expect(await opacityAt(3.7, plot)).toBe(0);
+    expect(await readOpacity(5.35, plot)).toBeGreaterThan(10);
+    expect(await readOpacity(3.3, plot)).toBeGreaterThan(20);
+    expect(await readOpacity(3.7, plot)).toBe(0);
   });
 
   test("the tooltip shows the event under the pointer, or the lines' values", async () => {
-    await pages.open([toldResult()]);
+    await pages.open([makeResultWithEvents()]);
     await pages.page.locator("#set-1-throughput").scrollIntoViewIfNeeded();
-    const tooltipAt = async (seconds: number, scale: string, value: number) => {
+    const readTooltip = async (seconds: number, scale: string, value: number) => {
       const [x, y] = (await pages.page.evaluate(`(() => {
         const chart = Chart.getChart("set-1-throughput");
         const box = chart.canvas.getBoundingClientRect();
@@ -100,27 +108,27 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
       return pages.page.evaluate(read);
     };
     // First the compaction's band, far from its start; then the unfinished compaction.
-    const took = ["took 2000 ms", "from 1.500 s to 3.500 s"];
+    const timing = ["took 2000 ms", "from 1.500 s to 3.500 s"];
     const size = "2 KiB read and written";
-    expect(await tooltipAt(3.3, "lanes", 1)).toEqual([
+    expect(await readTooltip(3.3, "lanes", 1)).toEqual([
       ...["lsm compaction", "the compaction", size],
-      ...took,
+      ...timing,
     ]);
-    expect(await tooltipAt(5.7, "lanes", 1)).toContain("still running at the end");
-    expect(await tooltipAt(5.3, "lanes", 0)).toEqual([
+    expect(await readTooltip(5.7, "lanes", 1)).toContain("still running at the end");
+    expect(await readTooltip(5.3, "lanes", 0)).toEqual([
       ...["fault: kill", "n2", "took 200 ms", "from 5.200 s to 5.400 s"],
     ]);
-    const lines = (await tooltipAt(3.3, "y", 50_000)) as string[];
+    const lines = (await readTooltip(3.3, "y", 50_000)) as string[];
     expect(lines.map((line) => line.split(":")[0])).toEqual(["lsm", "lmdb"]);
   });
 
   test("a printed page shows events in light colours, and hides their table", async () => {
-    await pages.open([toldResult()], "dark");
+    await pages.open([makeResultWithEvents()], "dark");
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const canvas = async () =>
       (await pages.page.evaluate(readCanvases)).find(({ id }) => id === "set-1-throughput")!;
     const flush = EVENT_COLOURS.flush!.light;
-    await expect.poll(async () => colours([await canvas()])).toContain(flush);
+    await expect.poll(async () => listDatasetColours([await canvas()])).toContain(flush);
     for (const { pixels, colour } of (await canvas()).datasets) {
       expect(pixels, colour).toBeGreaterThan(20);
     }

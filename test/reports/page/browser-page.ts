@@ -11,7 +11,7 @@ import type { Result } from "../../../reports/model/result.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
 import { type CanvasPixels, type OpenBrowser, openChromium } from "./browser.ts";
 
-/** The fixture that `reportPages` provides to the tests of a `describe`. */
+/** The fixture that `setUpReportPages` provides to the tests of a `describe`. */
 export interface ReportPages {
   /** The most recently opened page. */
   readonly page: Page;
@@ -22,21 +22,21 @@ export interface ReportPages {
    *
    * @param shown the results to render as a report, or a complete HTML page.
    */
-  load(shown: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
+  load(content: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
   /** Like `load`, but also unfolds every panel and waits until all charts are drawn. */
-  open(shown: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
+  open(content: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
 }
 
 /**
  * Registers the hooks of a `describe`: one shared browser, and one page per test. A test fails if
  * its page logs an error or a warning, or opens a dialog.
  */
-export function reportPages(executable: string | undefined): ReportPages {
+export function setUpReportPages(executable: string | undefined): ReportPages {
   let dir: string;
   let browser: OpenBrowser;
   let page: Page;
   let requests: string[] = [];
-  let complaints: string[] = [];
+  let pageErrors: string[] = [];
 
   beforeAll(async () => {
     dir = mkdtempSync(join(tmpdir(), "ringbench-page-"));
@@ -50,29 +50,29 @@ export function reportPages(executable: string | undefined): ReportPages {
 
   afterEach(async () => {
     await page.close();
-    expect(complaints).toEqual([]);
+    expect(pageErrors).toEqual([]);
   });
 
-  async function load(shown: readonly Result[] | string, scheme: "light" | "dark" = "light") {
+  async function load(content: readonly Result[] | string, scheme: "light" | "dark" = "light") {
     const path = join(dir, "report.html");
-    writeFileSync(path, typeof shown === "string" ? shown : reportHtml(shown));
+    writeFileSync(path, typeof content === "string" ? content : reportHtml(content));
     page = await browser.context.newPage();
     requests = [];
-    complaints = [];
+    pageErrors = [];
     page.on("request", (request) => requests.push(request.url()));
     page.on("console", (message) => {
-      if (["error", "warning"].includes(message.type())) complaints.push(message.text());
+      if (["error", "warning"].includes(message.type())) pageErrors.push(message.text());
     });
-    page.on("pageerror", (error) => complaints.push(error.message));
-    page.on("dialog", (dialog) => complaints.push(`dialog: ${dialog.message()}`));
+    page.on("pageerror", (error) => pageErrors.push(error.message));
+    page.on("dialog", (dialog) => pageErrors.push(`dialog: ${dialog.message()}`));
     await page.emulateMedia({ colorScheme: scheme });
     await page.goto(pathToFileURL(path).href);
     expect(requests).toEqual([pathToFileURL(path).href]);
     await page.locator("html[data-charts=drawn]").waitFor();
   }
 
-  async function open(shown: readonly Result[] | string, scheme?: "light" | "dark") {
-    await load(shown, scheme);
+  async function open(content: readonly Result[] | string, scheme?: "light" | "dark") {
+    await load(content, scheme);
     await unfold(page);
   }
 
@@ -99,7 +99,7 @@ export async function unfold(page: Page): Promise<void> {
 }
 
 /** Returns the colours of all datasets of the given charts, in order. */
-export function colours(canvases: readonly CanvasPixels[]): string[] {
+export function listDatasetColours(canvases: readonly CanvasPixels[]): string[] {
   return canvases.flatMap((canvas) => canvas.datasets.map((dataset) => dataset.colour));
 }
 

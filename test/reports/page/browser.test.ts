@@ -9,7 +9,7 @@ import { makeComparison, makeResult, makeRow } from "../fixture.ts";
 import { makeMixedRows } from "../mixed-fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 import { findChromium, readCanvases } from "./browser.ts";
-import { colours, expectDrawn, reportPages } from "./browser-page.ts";
+import { expectDrawn, listDatasetColours, setUpReportPages } from "./browser-page.ts";
 
 const OPEN: Loop = {
   kind: "open",
@@ -28,20 +28,20 @@ const TWO_STORES = makeComparison(2, ["workloada"], 3);
 const executable = findChromium();
 
 describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
-  const pages = reportPages(executable);
+  const pages = setUpReportPages(executable);
 
   test.each(["light", "dark"] as const)("every chart draws all its colours, %s", async (theme) => {
     await pages.open([makeComparison(4, ["workloada", "workloadb"], 3)], theme);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 2 * 5);
     const palette = PALETTE.map((colour) => colour[theme]);
-    for (const colour of colours(canvases)) expect(palette).toContain(colour);
+    for (const colour of listDatasetColours(canvases)) expect(palette).toContain(colour);
     // A heat map shows one store at a time.
-    const ofSets = canvases.filter(({ id }) => id.startsWith("set-"));
-    const counts = ofSets.map(({ id, datasets }) => [id.endsWith("-heat"), datasets.length]);
+    const setCanvases = canvases.filter(({ id }) => id.startsWith("set-"));
+    const counts = setCanvases.map(({ id, datasets }) => [id.endsWith("-heat"), datasets.length]);
     const lines = Array.from({ length: 4 }, () => [false, 4]);
-    const ofSet = [...lines, [true, 1]];
-    expect(counts).toEqual([...ofSet, ...ofSet]);
+    const countsPerSet = [...lines, [true, 1]];
+    expect(counts).toEqual([...countsPerSet, ...countsPerSet]);
   });
 
   test("draws open-loop runs, a run with errors and a run of a single interval", async () => {
@@ -111,10 +111,12 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     expect(await background()).not.toBe(light);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 5);
-    expect(colours(canvases)).toContain(PALETTE[0]!.dark);
+    expect(listDatasetColours(canvases)).toContain(PALETTE[0]!.dark);
     await pages.page.getByText("light", { exact: true }).click();
     expect(await background()).toBe(light);
-    expect(colours(await pages.page.evaluate(readCanvases))).toContain(PALETTE[0]!.light);
+    expect(listDatasetColours(await pages.page.evaluate(readCanvases))).toContain(
+      PALETTE[0]!.light,
+    );
   });
 
   test("changing a chart's controls redraws it", async () => {
@@ -148,8 +150,8 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     expect(await table.locator("table").count(), "the table is built only when opened").toBe(0);
     await pages.page.locator("details.figures:has(#set-1-throughput-table) summary").click();
     await expect.poll(() => table.locator("tr").count()).toBe(11);
-    const heads = () => table.locator("tr").first().locator("th").allTextContents();
-    expect(await heads()).toEqual(["Point", "hashlog", "memory"]);
+    const headers = () => table.locator("tr").first().locator("th").allTextContents();
+    expect(await headers()).toEqual(["Point", "hashlog", "memory"]);
     const second = () => table.locator("tr").nth(1).locator("td").first().textContent();
     expect(await second()).toMatch(/^[\d.]+ k at 1\.0 s, warm-up$/);
     const before = await table.textContent();
@@ -178,17 +180,17 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await expect.poll(drawn).toContain("set-2");
     await pages.page.locator("#set-1 > summary").click();
     const widths = `["set-1-bars", "set-2-bars"].map((id) => Chart.getChart(id)?.width)`;
-    const room = `document.querySelector("#set-1 .canvas").clientWidth`;
-    const expected = await pages.page.evaluate(room);
+    const readAvailableWidth = `document.querySelector("#set-1 .canvas").clientWidth`;
+    const expected = await pages.page.evaluate(readAvailableWidth);
     expect(expected).toBeLessThan(500);
     await expect.poll(() => pages.page.evaluate(widths)).toEqual([expected, expected]);
   });
 
   test("throughput, peak memory and disk size are visible at phone width", async () => {
-    const figures = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
+    const metrics = { opsPerSec: 1_230_000, readP99Ns: 123_000, writeP99Ns: 123_000 };
     const sizes = { peakMemoryBytes: 123 * 2 ** 20, diskBytes: 123 * 2 ** 20, reopenMs: 123 };
     const names = [{ engine: "hashlog" }, { engine: "lmdb", durability: "group" }];
-    const rows = names.map((name) => ({ ...name, ...figures, ...sizes }));
+    const rows = names.map((name) => ({ ...name, ...metrics, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
     const mix = {
       answer: { engines: ["hashlog"], text: "Recommended: hashlog." },
@@ -225,8 +227,8 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
         }).map((each) => each.innerText.replace(/\\s+/g, " "))`,
       )) as string[];
       expect(seen[0]).toMatch(/^The cluster of lsm was slower than redis \(4\.00 times/);
-      const heads = ["Store", "Operations/s", "p99", "Loses acknowledged writes if"];
-      expect(seen.slice(1, 5)).toEqual(heads);
+      const headers = ["Store", "Operations/s", "p99", "Loses acknowledged writes if"];
+      expect(seen.slice(1, 5)).toEqual(headers);
       // Three rows of four cells: store, throughput and p99 with their ranges, and data loss.
       expect(seen.slice(5)).toHaveLength(12);
       expect(seen.at(-1)).toBe("2 machines fail at once");
@@ -273,11 +275,11 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await pages.page.setViewportSize({ width: 1039, height: 710 });
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const palette = PALETTE.map((colour) => colour.light);
-    const first = async () => colours(await pages.page.evaluate(readCanvases))[0];
+    const first = async () => listDatasetColours(await pages.page.evaluate(readCanvases))[0];
     await expect.poll(first).toBe(palette[0]);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 10);
-    for (const colour of colours(canvases).filter((each) => each !== MUTED))
+    for (const colour of listDatasetColours(canvases).filter((each) => each !== MUTED))
       expect(palette).toContain(colour);
     expect(await pages.page.evaluate("getComputedStyle(document.body).color")).toBe(
       "rgb(28, 33, 38)",
@@ -291,7 +293,7 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     expect((await pages.page.pdf({ preferCSSPageSize: true })).length).toBeGreaterThan(20_000);
     await pages.page.emulateMedia({ media: "screen", colorScheme: "dark" });
     // The page receives the media change asynchronously.
-    const back = async () => colours(await pages.page.evaluate(readCanvases));
+    const back = async () => listDatasetColours(await pages.page.evaluate(readCanvases));
     await expect.poll(back).toContain(PALETTE[0]!.dark);
   });
 

@@ -15,12 +15,12 @@ const OPEN: Loop = {
   invalid: false,
 };
 
-function setOf(rows: readonly Row[]) {
+function buildSet(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;
 }
 
-function shown(chart: LineChart, view: string) {
+function listShownSeries(chart: LineChart, view: string) {
   return chart.views[view]!.map((index) => chart.series[index]!);
 }
 
@@ -28,18 +28,18 @@ function shown(chart: LineChart, view: string) {
  * Returns the percentile curve of a store whose only operation has this histogram, or an empty
  * array if there is no curve.
  */
-function percentilePoints(histogram: Histogram, floorNs: number): readonly number[] {
+function computePercentilePoints(histogram: Histogram, floorNs: number): readonly number[] {
   const count = histogram.totalCount;
   const serviceHistogram = encodeBase64(histogram);
   const read = { operation: "READ", count, returns: { OK: count }, serviceHistogram };
   const chart = createPercentileChart(
-    setOf([makeRow({ over: { perOperation: [read] } })]),
+    buildSet([makeRow({ over: { perOperation: [read] } })]),
     floorNs,
   );
   return chart?.series[0]?.points ?? [];
 }
 
-function pairs(points: readonly number[]): [number, number][] {
+function toPairs(points: readonly number[]): [number, number][] {
   return points.flatMap((x, i) => (i % 2 === 0 ? [[x, points[i + 1]!] as [number, number]] : []));
 }
 
@@ -48,7 +48,7 @@ describe("the percentile curve", () => {
   for (let value = 1; value <= 1000; value++) histogram.record(value);
 
   test("includes the axis ticks, and ends at the total count and the largest value", () => {
-    const points = pairs(percentilePoints(histogram, 1));
+    const points = toPairs(computePercentilePoints(histogram, 1));
     const at = new Map(points);
     expect(at.get(2)).toBe(500);
     expect(at.get(10)).toBe(900);
@@ -60,7 +60,7 @@ describe("the percentile curve", () => {
   });
 
   test("is monotonic in x and y", () => {
-    const points = pairs(percentilePoints(histogram, 1));
+    const points = toPairs(computePercentilePoints(histogram, 1));
     for (let i = 1; i < points.length; i++) {
       expect(points[i]![0]).toBeGreaterThan(points[i - 1]![0]);
       expect(points[i]![1]).toBeGreaterThanOrEqual(points[i - 1]![1]);
@@ -71,13 +71,13 @@ describe("the percentile curve", () => {
     const zeros = new Histogram();
     zeros.recordCount(0, 10);
     zeros.record(50);
-    const values = pairs(percentilePoints(zeros, 7)).map(([, y]) => y);
+    const values = toPairs(computePercentilePoints(zeros, 7)).map(([, y]) => y);
     expect(Math.min(...values)).toBe(7);
     expect(Math.max(...values)).toBe(50);
   });
 
   test("is empty for an empty histogram", () => {
-    expect(percentilePoints(new Histogram(), 1)).toEqual([]);
+    expect(computePercentilePoints(new Histogram(), 1)).toEqual([]);
   });
 
   test.each([
@@ -91,31 +91,31 @@ describe("the percentile curve", () => {
   ])("plots percentile %d at exactly x = %d", (percentile, x) => {
     const many = new Histogram();
     for (let value = 1; value <= 1000; value++) many.recordCount(value, 1000);
-    const at = new Map(pairs(percentilePoints(many, 1)));
+    const at = new Map(toPairs(computePercentilePoints(many, 1)));
     expect(at.get(x)).toBe(many.valueAtPercentile(percentile));
   });
 });
 
 describe("the percentile chart of a comparison set", () => {
   test("has a solid line per store in closed loop, for each operation and for all", () => {
-    const chart = createPercentileChart(setOf([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
+    const chart = createPercentileChart(buildSet([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
     expect(chart.choices).toEqual([
       { name: "Operation", options: ["All operations", "READ", "UPDATE"], initial: 0 },
     ]);
     for (const view of ["0", "1", "2"]) {
-      expect(shown(chart, view).map((line) => [line.label, line.dash])).toEqual([
+      expect(listShownSeries(chart, view).map((line) => [line.label, line.dash])).toEqual([
         ["hashlog", "solid"],
         ["lmdb", "solid"],
       ]);
     }
-    const lastOf = (view: string) => shown(chart, view)[0]!.points.at(-2);
-    expect(lastOf("0")).toBe(7500);
-    expect(lastOf("1")).toBe(3750);
+    const getLastX = (view: string) => listShownSeries(chart, view)[0]!.points.at(-2);
+    expect(getLastX("0")).toBe(7500);
+    expect(getLastX("1")).toBe(3750);
   });
 
   test("draws response time solid and service time dashed in open loop", () => {
-    const chart = createPercentileChart(setOf([makeRow({ loop: OPEN })]), 1)!;
-    expect(shown(chart, "0").map((line) => [line.label, line.dash])).toEqual([
+    const chart = createPercentileChart(buildSet([makeRow({ loop: OPEN })]), 1)!;
+    expect(listShownSeries(chart, "0").map((line) => [line.label, line.dash])).toEqual([
       ["hashlog, response", "solid"],
       ["hashlog, service", "dashed"],
     ]);
@@ -123,9 +123,9 @@ describe("the percentile chart of a comparison set", () => {
 
   test("merges the repeats of a store", () => {
     const rows = [1, 2, 3].map((run) => makeRow({ run, operations: ["READ"] }));
-    const chart = createPercentileChart(setOf(rows), 1)!;
+    const chart = createPercentileChart(buildSet(rows), 1)!;
     expect(chart.choices).toEqual([]);
-    expect(shown(chart, "")[0]!.points.at(-2)).toBe(3 * 7500);
+    expect(listShownSeries(chart, "")[0]!.points.at(-2)).toBe(3 * 7500);
   });
 
   test("does not count a read-modify-write in addition to its read and its update", () => {
@@ -134,19 +134,19 @@ describe("the percentile chart of a comparison set", () => {
     const counted = row.perOperation.map((operation) => operation.count);
     // Set the duration so that the throughput accounts only for the READ and UPDATE counts.
     const rows = [{ ...row, elapsedNs: ((counted[0]! + counted[1]!) / row.opsPerSec) * 1e9 }];
-    const chart = createPercentileChart(setOf(rows), 1)!;
-    expect(shown(chart, "0")[0]!.points.at(-2)).toBe(counted[0]! + counted[1]!);
-    const plain = createPercentileChart(setOf([row]), 1)!;
-    expect(shown(plain, "0")[0]!.points.at(-2)).toBe(7500);
+    const chart = createPercentileChart(buildSet(rows), 1)!;
+    expect(listShownSeries(chart, "0")[0]!.points.at(-2)).toBe(counted[0]! + counted[1]!);
+    const plain = createPercentileChart(buildSet([row]), 1)!;
+    expect(listShownSeries(plain, "0")[0]!.points.at(-2)).toBe(7500);
   });
 
   test("is absent without histograms, and names a corrupt histogram in its error", () => {
     expect(
-      createPercentileChart(setOf([makeRow({ over: { perOperation: [] } })]), 1),
+      createPercentileChart(buildSet([makeRow({ over: { perOperation: [] } })]), 1),
     ).toBeUndefined();
     const row = makeRow();
     row.perOperation[1]!.serviceHistogram = "HISTFAAA!";
-    const draw = () => createPercentileChart(setOf([row]), 1);
+    const draw = () => createPercentileChart(buildSet([row]), 1);
     expect(draw).toThrow(
       /^the histogram of hashlog, workloada, run 1, UPDATE, service time cannot be decoded: /,
     );
@@ -156,15 +156,15 @@ describe("the percentile chart of a comparison set", () => {
 describe("the ranking bar chart", () => {
   test("shows the median, lowest and highest run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
-    expect(createRankingBarChart(setOf(rows))!.bars).toEqual([
+    expect(createRankingBarChart(buildSet(rows))!.bars).toEqual([
       { label: "hashlog", slot: 0, value: 20, low: 10, high: 30, runs: 3 },
     ]);
   });
 
   test("shows the null engine only if no other engine was measured", () => {
     const alone = makeRow({ engine: "null" });
-    expect(createRankingBarChart(setOf([alone]))!.bars).toHaveLength(1);
-    const bars = createRankingBarChart(setOf([alone, makeRow({ engine: "lmdb" })]))!.bars;
+    expect(createRankingBarChart(buildSet([alone]))!.bars).toHaveLength(1);
+    const bars = createRankingBarChart(buildSet([alone, makeRow({ engine: "lmdb" })]))!.bars;
     expect(bars.map((bar) => bar.label)).toEqual(["lmdb"]);
   });
 });

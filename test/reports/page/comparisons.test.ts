@@ -6,16 +6,18 @@ import type { Row } from "../../../reports/model/result.ts";
 import { createCompareChart } from "../../../reports/page/comparisons.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 import { findChromium } from "./browser.ts";
-import { reportPages } from "./browser-page.ts";
+import { setUpReportPages } from "./browser-page.ts";
 
-const few = { intervals: 2, operations: ["READ"] };
+const SMALL_RUN = { intervals: 2, operations: ["READ"] };
 
 /** Returns one run of the engine for each of the given throughputs. */
-function runs(engine: string, rates: readonly number[], over: Partial<Row> = {}): Row[] {
-  return rates.map((opsPerSec, i) => makeRow({ ...few, engine, opsPerSec, run: i + 1, over }));
+function makeRuns(engine: string, rates: readonly number[], overrides: Partial<Row> = {}): Row[] {
+  return rates.map((opsPerSec, i) =>
+    makeRow({ ...SMALL_RUN, engine, opsPerSec, run: i + 1, over: overrides }),
+  );
 }
 
-function chartOf(rows: readonly Row[], everyRun = true) {
+function buildCompareChart(rows: readonly Row[], everyRun = true) {
   const results = [makeResult(rows)];
   const sets = buildComparisonSets(results, listReportSubjects(results, [""]));
   return createCompareChart(sets.map(computeSetVerdict), 1, everyRun, "engines");
@@ -23,7 +25,7 @@ function chartOf(rows: readonly Row[], everyRun = true) {
 
 describe("the chart that compares any two entries", () => {
   test("offers each store and each single run, and initially selects two stores", () => {
-    const chart = chartOf([...runs("lmdb", [10, 30, 20]), ...runs("lsm", [7])])!;
+    const chart = buildCompareChart([...makeRuns("lmdb", [10, 30, 20]), ...makeRuns("lsm", [7])])!;
     expect(chart.choices.map(({ initial }) => initial)).toEqual([0, 4]);
     const names = ["lmdb", "lmdb, run 1", "lmdb, run 2", "lmdb, run 3", "lsm"];
     expect(chart.choices[1]!.options).toEqual(names);
@@ -35,25 +37,29 @@ describe("the chart that compares any two entries", () => {
       [1, 7],
     ]);
     expect(
-      chartOf(runs("lmdb", [10, 30]), false),
+      buildCompareChart(makeRuns("lmdb", [10, 30]), false),
       "a single store has no comparison",
     ).toBeUndefined();
   });
 
   const executable = findChromium();
   describe.skipIf(!executable)("in a browser (needs Chromium)", () => {
-    const pages = reportPages(executable);
+    const pages = setUpReportPages(executable);
 
-    const cells = async (line: number) => {
+    const readTableRow = async (line: number) => {
       const row = pages.page.locator("#engines-compare-table tr").nth(line);
       return (await row.locator("th, td").allTextContents()).join(" | ");
     };
 
     test("the table shows both values, their ratio and the verdict", async () => {
-      const elsewhere = runs("lsm", [50, 60, 70], { records: 5 });
-      const rows = [...runs("lmdb", [100, 110, 120]), ...runs("lsm", [50, 55, 60]), ...elsewhere];
+      const otherConditions = makeRuns("lsm", [50, 60, 70], { records: 5 });
+      const rows = [
+        ...makeRuns("lmdb", [100, 110, 120]),
+        ...makeRuns("lsm", [50, 55, 60]),
+        ...otherConditions,
+      ];
       await pages.open([makeResult(rows)]);
-      expect(await cells(1)).toBe(
+      expect(await readTableRow(1)).toBe(
         "Operations per second | 110 (100 to 120) | 55.0 (50.0 to 60.0) | " +
           "0.50 (0.50 to 0.50) | worse",
       );
@@ -65,7 +71,7 @@ describe("the chart that compares any two entries", () => {
           .locator(`select[data-chart="engines-compare"][data-choice="${choice}"]`)
           .selectOption(String(option));
       await choose(0, 5);
-      expect(await cells(1)).toBe(
+      expect(await readTableRow(1)).toBe(
         "Operations per second | 50.0 | 55.0 (50.0 to 60.0) | 1.10 | " +
           "a verdict needs 3 runs of each entry",
       );
@@ -81,24 +87,28 @@ describe("the chart that compares any two entries", () => {
 
     test("shows the ranking's interval, which is corrected for multiple comparisons", async () => {
       const rates = { a: [100, 110, 104], b: [88, 92, 93], c: [50, 52, 49], d: [20, 22, 21] };
-      const result = makeResult(Object.entries(rates).flatMap(([name, own]) => runs(name, own)));
+      const result = makeResult(
+        Object.entries(rates).flatMap(([name, own]) => makeRuns(name, own)),
+      );
       const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
       const comparison = computeSetVerdict(set!).compare(set!.groups[1]!, set!.groups[0]!)!;
       await pages.open([result]);
-      expect(await cells(1)).toContain(
+      expect(await readTableRow(1)).toContain(
         `(${formatInterval(comparison)}) | ${describeVerdict(comparison)}`,
       );
     });
 
     test("shows no verdict for incomparable rows or for a stored recommendation", async () => {
-      const fast = runs("lmdb", [100, 101, 102]);
-      await pages.open([makeResult([...fast, ...runs("lsm", [5, 6, 7], { incomparable: "x" })])]);
-      expect(await cells(1)).toMatch(/\| – \| not comparable: x$/);
+      const fast = makeRuns("lmdb", [100, 101, 102]);
+      await pages.open([
+        makeResult([...fast, ...makeRuns("lsm", [5, 6, 7], { incomparable: "x" })]),
+      ]);
+      expect(await readTableRow(1)).toMatch(/\| – \| not comparable: x$/);
       const answer = { engines: [], text: "The stored answer." };
       const choice = { answer, rows: [], pairs: [], equal: [], undecided: [], starts: 3 };
-      const rows = [...fast, ...runs("lsm", [5, 6, 7])];
+      const rows = [...fast, ...makeRuns("lsm", [5, 6, 7])];
       await pages.open([makeResult(rows, { choices: { workloada: choice } })]);
-      expect(await cells(1)).toMatch(/\| – \| see the answer for this workload$/);
+      expect(await readTableRow(1)).toMatch(/\| – \| see the answer for this workload$/);
       expect(await pages.page.locator("main").textContent()).not.toContain("was fastest");
     });
   });

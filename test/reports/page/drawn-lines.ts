@@ -5,15 +5,15 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { makeResult } from "../fixture.ts";
 
-export function setOf(rows: readonly Row[]) {
+export function buildComparisonSet(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;
 }
 
-export function shown(chart: LineChart, view: string) {
+export function listShownSeries(chart: LineChart, view: string) {
   return chart.views[view]!.map((index) => chart.series[index]!);
 }
 
-export function pairs(points: readonly number[]): [number, number][] {
+export function toPointPairs(points: readonly number[]): [number, number][] {
   return points.flatMap((x, i) => (i % 2 === 0 ? [[x, points[i + 1]!] as [number, number]] : []));
 }

@@ -10,7 +10,7 @@ const CHOICE: Choice = {
   undecided: [],
   starts: 4,
 };
-const point = (
+const makePoint = (
   engine: string,
   dataPerMemory: number,
   opsPerSec: number,
@@ -20,7 +20,11 @@ const point = (
 };
 
 test("the memory-limit chart offers throughput and device reads as views", () => {
-  const curve = [point("lsm", 2, 10, 4096), point("lsm", 0.5, 100, 0), point("lmdb", 2, 20, 8192)];
+  const curve = [
+    makePoint("lsm", 2, 10, 4096),
+    makePoint("lsm", 0.5, 100, 0),
+    makePoint("lmdb", 2, 20, 8192),
+  ];
   const { markup, charts } = renderMemorySections([], { mix: { ...CHOICE, curve } });
   const [{ choices, series }] = charts as [(typeof charts)[number]];
   expect(choices[0]!.options).toEqual([...["Operations per second", "Device reads per operation"]]);

@@ -4,7 +4,7 @@ import { renderMethodSection } from "../../../reports/page/method-section.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
 /** Returns the settings table and the sentence below it as plain text. */
-function settingsOf(rows: readonly Row[], command: string[]): string {
+function renderSettingsText(rows: readonly Row[], command: string[]): string {
   const page = renderMethodSection([makeResult(rows, { command })], ["one"]).text;
   const top = page.slice(0, page.indexOf('id="command"'));
   return top.replaceAll(/<[^>]+>|\s+/g, " ").replaceAll(/ +/g, " ");
@@ -16,7 +16,7 @@ const ROWS = [1, 4].map((concurrency) => {
 });
 
 test("the settings of an experiment file are taken from its runs", () => {
-  const text = settingsOf(ROWS, ["ringbench", "run", "mine.yaml", "--out", "x"]);
+  const text = renderSettingsText(ROWS, ["ringbench", "run", "mine.yaml", "--out", "x"]);
   for (const wanted of [
     ...["run mine.yaml", "workload workloadb", "records 5,000", "value 100 B", "durability sync"],
     ...["clients 1, 4", "run duration 2.00 s", "All other settings come from the file"],
@@ -26,12 +26,12 @@ test("the settings of an experiment file are taken from its runs", () => {
 });
 
 test("without an experiment file, notes that all other settings had their defaults", () => {
-  const text = settingsOf(ROWS, ["ringbench", "engines", "--records", "5000"]);
+  const text = renderSettingsText(ROWS, ["ringbench", "engines", "--records", "5000"]);
   expect(text).toContain("records 5000 All other settings had their default values.");
 });
 
 test("a boolean flag does not consume the next flag as its value", () => {
-  const words = ["ringbench", "engines", "--engines", "lsm", "--cold", "--out", "x"];
-  const text = settingsOf(ROWS, words);
+  const args = ["ringbench", "engines", "--engines", "lsm", "--cold", "--out", "x"];
+  const text = renderSettingsText(ROWS, args);
   expect(text).toContain("engines lsm cold yes All other settings had their default values.");
 });

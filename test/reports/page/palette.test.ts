@@ -8,21 +8,21 @@ import {
 } from "../../../reports/page/palette.ts";
 
 /** Returns the relative luminance as defined by WCAG 2.2. */
-function luminance(hex: string): number {
+function computeLuminance(hex: string): number {
   const parts = [1, 3, 5].map((at) => Number.parseInt(hex.slice(at, at + 2), 16) / 255);
   const [r, g, b] = parts.map((c) => (c <= 0.04045 ? c / 12.92 : ((c + 0.055) / 1.055) ** 2.4));
   return 0.2126 * r! + 0.7152 * g! + 0.0722 * b!;
 }
 
-function contrast(a: string, b: string): number {
-  const [dark, light] = [luminance(a), luminance(b)].sort((x, y) => x - y);
+function computeContrast(a: string, b: string): number {
+  const [dark, light] = [computeLuminance(a), computeLuminance(b)].sort((x, y) => x - y);
   return (light! + 0.05) / (dark! + 0.05);
 }
 
 describe.each(["light", "dark"] as const)("the %s palette", (theme) => {
   test("has a contrast ratio of at least 3 against its background", () => {
     for (const colour of [...PALETTE, ...Object.values(EVENT_COLOURS), UNKNOWN_EVENT]) {
-      const found = contrast(colour[theme], CHART_BACKGROUND[theme]);
+      const found = computeContrast(colour[theme], CHART_BACKGROUND[theme]);
       expect(found, colour[theme]).toBeGreaterThanOrEqual(3);
     }
   });

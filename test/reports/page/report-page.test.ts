@@ -3,7 +3,13 @@ import { describe, expect, test } from "vitest";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import { html, raw, toScriptJson } from "../../../reports/page/markup.ts";
 import { reportHtml } from "../../../reports/page/report-page.ts";
-import { allFailed, ENVIRONMENT, makeComparison, makeResult, makeRow } from "../fixture.ts";
+import {
+  ENVIRONMENT,
+  makeComparison,
+  makeResult,
+  makeRow,
+  withAllOperationsFailed,
+} from "../fixture.ts";
 
 const HOSTILE = "</script><script>alert(1)</script><img src=x onerror=alert(2)>\"'&\u2028";
 
@@ -24,16 +30,16 @@ describe("markup", () => {
 });
 
 // A page is half a megabyte long, so on failure these helpers print only the expected text.
-function expectIn(text: string, wanted: string): void {
+function expectContains(text: string, wanted: string): void {
   expect(text.includes(wanted), wanted).toBe(true);
 }
 
-function expectNot(text: string, unwanted: string): void {
+function expectNotContains(text: string, unwanted: string): void {
   expect(text.includes(unwanted), unwanted).toBe(false);
 }
 
 /** Returns a result with HTML in every string that a run, an engine or a user can set. */
-function hostileResult(): Result {
+function makeHostileResult(): Result {
   const loop = {
     kind: "open",
     arrivals: "poisson",
@@ -65,10 +71,10 @@ describe("the report", () => {
   const page = reportHtml([makeComparison(3, ["workloada", "workloadb"], 3)]);
 
   test("escapes every string of a result", () => {
-    for (const results of [[hostileResult()], [hostileResult(), hostileResult()]]) {
+    for (const results of [[makeHostileResult()], [makeHostileResult(), makeHostileResult()]]) {
       const text = reportHtml(results, { labels: [HOSTILE] });
-      expectNot(text, "alert(1)</script>");
-      expectNot(text, "<img");
+      expectNotContains(text, "alert(1)</script>");
+      expectNotContains(text, "<img");
       // Exactly four script elements: the data, two libraries and the page's own script.
       expect(text.match(/<script/g)).toHaveLength(4);
       expect(text.match(/<\/script/g)).toHaveLength(4);
@@ -77,11 +83,11 @@ describe("the report", () => {
 
   test("loads no external resources", () => {
     expect(/<(link|script|img|iframe)[^>]*(src|href)="(?!data:)/.exec(page)?.[0]).toBeUndefined();
-    expectNot(page, "sourceMappingURL");
+    expectNotContains(page, "sourceMappingURL");
     // Scripts are excluded, because one library contains the literal string "url(".
     const markup = page.replace(/<script>[\s\S]*?<\/script>/g, "");
     expect(/@import|url\(/.exec(markup)?.[0]).toBeUndefined();
-    expectIn(page, "default-src &#39;none&#39;");
+    expectContains(page, "default-src &#39;none&#39;");
   });
 
   test("allows its three scripts by CSP hash, and keeps the libraries' licences", () => {
@@ -89,7 +95,7 @@ describe("the report", () => {
     expect(scripts).toHaveLength(3);
     for (const script of scripts) {
       const hash = createHash("sha256").update(script).digest("base64");
-      expectIn(page, `sha256-${hash}`);
+      expectContains(page, `sha256-${hash}`);
     }
     expect(scripts[0]).toMatch(/^\/\*!\n \* Chart\.js v[\d.]+/);
     for (const library of scripts.slice(0, 2)) expect(library).toContain("MIT License");
@@ -117,34 +123,34 @@ describe("the report", () => {
       "recordcount",
       "Clock resolution",
     ];
-    const places = order.map((text) => page.indexOf(text));
-    expect(places.every((place) => place > 0)).toBe(true);
-    expect(places).toEqual([...places].sort((a, b) => a - b));
+    const positions = order.map((text) => page.indexOf(text));
+    expect(positions.every((place) => place > 0)).toBe(true);
+    expect(positions).toEqual([...positions].sort((a, b) => a - b));
   });
 
   test("lists only benchmarks that share a store in the overview table", () => {
     const { rows } = makeComparison(2, ["workloada", "workloadb"], 3);
     const alone = makeRow({ engine: "sqlite", benchmark: "write-read" });
-    const firstTable = (text: string) => /<table[\s\S]*?<\/table>/.exec(text)![0];
-    const table = firstTable(reportHtml([makeResult([...rows, alone])]));
-    expectIn(table, "workloada");
-    expectIn(table, "workloadb");
-    expectNot(table, "write-read");
-    expectNot(table, "sqlite");
+    const findFirstTable = (text: string) => /<table[\s\S]*?<\/table>/.exec(text)![0];
+    const table = findFirstTable(reportHtml([makeResult([...rows, alone])]));
+    expectContains(table, "workloada");
+    expectContains(table, "workloadb");
+    expectNotContains(table, "write-read");
+    expectNotContains(table, "sqlite");
 
     const other = makeRow({ engine: "lmdb", benchmark: "workloada" });
-    const one = firstTable(reportHtml([makeResult([alone, other])]));
-    expectIn(one, "sqlite");
-    expectNot(one, "lmdb");
+    const one = findFirstTable(reportHtml([makeResult([alone, other])]));
+    expectContains(one, "sqlite");
+    expectNotContains(one, "lmdb");
   });
 
   test("explains that a single run is not ranked", () => {
     const text = reportHtml([makeComparison(2, ["workloada"], 1)]);
-    expectIn(text, "Results from 1 run of each store, not ranked");
+    expectContains(text, "Results from 1 run of each store, not ranked");
     const verdict = text.slice(text.indexOf('id="verdict"'), text.indexOf('id="command"'));
-    expectNot(verdict, "fastest");
-    expectNot(verdict, "led");
-    expectNot(text, 'class="mark');
+    expectNotContains(verdict, "fastest");
+    expectNotContains(verdict, "led");
+    expectNotContains(text, 'class="mark');
   });
 
   test("warns at the top of partial and invalid runs, skipped engines and the machine", () => {
@@ -163,39 +169,39 @@ describe("the report", () => {
     });
     const text = reportHtml([result]);
     const warnings = text.slice(text.indexOf('id="warnings"'), text.indexOf('id="command"'));
-    expectIn(warnings, "Partial result");
-    expectIn(warnings, "hashlog workloada run 1");
-    expectIn(warnings, "the generator was 3 ms late at p99");
-    expectIn(warnings, "rocksdb was skipped: its package is not installed");
-    expectIn(warnings, "governor is powersave");
+    expectContains(warnings, "Partial result");
+    expectContains(warnings, "hashlog workloada run 1");
+    expectContains(warnings, "the generator was 3 ms late at p99");
+    expectContains(warnings, "rocksdb was skipped: its package is not installed");
+    expectContains(warnings, "governor is powersave");
   });
 
   test("has no warnings box by default, and warns of runs that are too short", () => {
     const result = makeComparison(3, ["workloada"], 3);
     const long = result.rows.map((row) => ({ ...row, elapsedNs: 2e9 }));
-    expectNot(reportHtml([{ ...result, rows: long }]), 'id="warnings"');
+    expectNotContains(reportHtml([{ ...result, rows: long }]), 'id="warnings"');
     const short = long.map((row, i) => (i === 0 ? { ...row, elapsedNs: 2e8 } : row));
-    expectIn(
+    expectContains(
       reportHtml([{ ...result, rows: short }]),
       "1 of 9 runs took less than a quarter of a second",
     );
   });
 
   test("shows the cache size for a launched cluster, but not for a remote one", () => {
-    const pageOf = (target: string) => {
+    const renderPage = (target: string) => {
       const row = makeRow({ over: { target } });
       return reportHtml([makeResult([row], { command: ["ringbench", "run", "mine.yaml"] })]);
     };
-    expectIn(pageOf("processes"), "64.0\u202fMiB");
-    expectNot(pageOf("remote"), "64.0\u202fMiB");
+    expectContains(renderPage("processes"), "64.0\u202fMiB");
+    expectNotContains(renderPage("remote"), "64.0\u202fMiB");
   });
 
   test("warns if the results come from different machines", () => {
     const there = makeResult([makeRow()], { environment: { ...ENVIRONMENT, cores: 64 } });
     const text = reportHtml([makeResult([makeRow()]), there], { labels: ["here", "there"] });
-    expectIn(text, "The results come from different machines (differences: number of cores)");
-    expectIn(text, "hashlog · there");
-    expectIn(text, '<tr class="differs"><th scope="row">Cores</th>');
+    expectContains(text, "The results come from different machines (differences: number of cores)");
+    expectContains(text, "hashlog · there");
+    expectContains(text, '<tr class="differs"><th scope="row">Cores</th>');
   });
 
   test("shows the values of the result's rows in the table", () => {
@@ -203,13 +209,13 @@ describe("the report", () => {
     row.latencyNs = { mean: 1500, p50: 1000, p95: 2000, p99: 3000, p999: 45_600, max: 7_890_000 };
     const text = reportHtml([makeResult([row])]);
     const cells = text.slice(text.indexOf('<tr class="total">'), text.indexOf("READ</td>"));
-    const figures = [...cells.matchAll(/<td[^>]*>([^<]*)</g)].map((match) => match[1]);
-    expect(figures.slice(0, 12)).toEqual([
+    const values = [...cells.matchAll(/<td[^>]*>([^<]*)</g)].map((match) => match[1]);
+    expect(values.slice(0, 12)).toEqual([
       ...["all", "123", "1.50", "1.00", "2.00", "3.00", "45.6", "7,890", "7,500", "0", "os"],
       "64.0\u202fMiB",
     ]);
-    expectIn(text, "Throughput<br>k ops/s");
-    expectIn(text, "Latency, µs");
+    expectContains(text, "Throughput<br>k ops/s");
+    expectContains(text, "Latency, µs");
   });
 
   test("has a folded table of each store's resource usage", () => {
@@ -226,7 +232,7 @@ describe("the report", () => {
       ],
     );
     const { costs: _, ...old } = makeRow();
-    expectNot(reportHtml([makeResult([old])]), "Resource usage");
+    expectNotContains(reportHtml([makeResult([old])]), "Resource usage");
   });
 
   test("summarises the engines' events and lists each of them in a table", () => {
@@ -240,18 +246,18 @@ describe("the report", () => {
     const text = reportHtml([makeResult([makeRow({ over })])]);
     const section = text.slice(text.indexOf("Background events of the engines"));
     const cells = [...section.matchAll(/<td[^>]*>(?:<svg[\s\S]*?<\/svg>)?([^<]*)</g)];
-    const figures = cells.map((match) => match[1]!.replaceAll("\u202f", " "));
-    expect(figures.slice(0, 18)).toEqual([
+    const values = cells.map((match) => match[1]!.replaceAll("\u202f", " "));
+    expect(values.slice(0, 18)).toEqual([
       ...["compaction", "2", "750 ms", "30.0 %", "500 ms", "2.00 KiB"],
       ...["stall", "40", "20.0 ms", "0.80 %", "–", "–"],
       ...["toString", "1", "0 ns", "0 %", "–", "–"],
     ]);
-    expectIn(section, "3 more events were dropped");
-    expectIn(section, "4 files into level 1");
-    expectIn(section, "<td>unfinished</td>");
-    expectIn(text, 'class="kind k-stall"');
-    expectIn(text, 'class="kind k-unknown"');
-    expectNot(reportHtml([makeResult([makeRow()])]), "Background events of the engines");
+    expectContains(section, "3 more events were dropped");
+    expectContains(section, "4 files into level 1");
+    expectContains(section, "<td>unfinished</td>");
+    expectContains(text, 'class="kind k-stall"');
+    expectContains(text, 'class="kind k-unknown"');
+    expectNotContains(reportHtml([makeResult([makeRow()])]), "Background events of the engines");
   });
 
   test("shows hit and miss latency, filter statistics and levels where available", () => {
@@ -269,9 +275,9 @@ describe("the report", () => {
       "5.20 µs",
       "0: 4 files, 8.00 KiB, 2: 9 files, 1.00 KiB",
     ]) {
-      expectIn(text, `>${wanted}</td>`);
+      expectContains(text, `>${wanted}</td>`);
     }
-    expectNot(reportHtml([makeResult([makeRow()])]), "Filter false pos.");
+    expectNotContains(reportHtml([makeResult([makeRow()])]), "Filter false pos.");
   });
 
   test("shows the compaction cost model's predictions, or why it does not apply", () => {
@@ -282,19 +288,19 @@ describe("the report", () => {
       spaceAmplification: 1.12,
     };
     const model = { tableWriteAmplification: 12.4, spaceAmplification: 1.1, falseReads: 0.0096 };
-    const figuresOf = (row: Row) => {
+    const readModelTable = (row: Row) => {
       const text = reportHtml([makeResult([row])]);
       const section = text.slice(text.indexOf("Compaction cost model"));
       const cells = [...section.matchAll(/<td>([^<]*)</g)].slice(0, 6).map(([, cell]) => cell!);
       return { section, cells: cells.map((cell) => cell.replace("\u202f", " ")) };
     };
-    const { cells } = figuresOf(makeRow({ over: { stats, model } }));
+    const { cells } = readModelTable(makeRow({ over: { stats, model } }));
     expect(cells).toEqual(["12.3", "12.4", "1.12", "1.10", "1.00 %", "0.96 %"]);
     const doesNotApply = "the model does not cover compaction policy ./mine.ts";
-    const own = figuresOf(makeRow({ over: { stats, model: { doesNotApply } } }));
+    const own = readModelTable(makeRow({ over: { stats, model: { doesNotApply } } }));
     expect(own.cells).toEqual(["12.3", "–", "1.12", "–", "1.00 %", "–"]);
-    expectIn(own.section, `: the model does not apply: ${doesNotApply}</li>`);
-    expectNot(reportHtml([makeResult([makeRow()])]), "Compaction cost model");
+    expectContains(own.section, `: the model does not apply: ${doesNotApply}</li>`);
+    expectNotContains(reportHtml([makeResult([makeRow()])]), "Compaction cost model");
   });
 
   test("counts NOT_FOUND as a successful read, not as an error", () => {
@@ -302,29 +308,29 @@ describe("the report", () => {
     row.perOperation[0]!.returns = { OK: 7000, NOT_FOUND: 500, ERROR: 2 };
     const text = reportHtml([makeResult([row])]);
     const cells = text.slice(text.indexOf("READ</td>")).split("</tbody>")[0]!;
-    expectIn(cells, '7,500<small class="range">500 not found</small></td>');
-    expectIn(cells, "<td>2 ERROR</td>");
-    expectNot(text, "NOT_FOUND");
+    expectContains(cells, '7,500<small class="range">500 not found</small></td>');
+    expectContains(cells, "<td>2 ERROR</td>");
+    expectNotContains(text, "NOT_FOUND");
   });
 
   test("names a run in which all operations failed, whether or not charts remain", () => {
-    const rows = [makeRow({ engine: "a" }), allFailed(makeRow({ engine: "b" }))];
+    const rows = [makeRow({ engine: "a" }), withAllOperationsFailed(makeRow({ engine: "b" }))];
     const some = reportHtml([makeResult(rows)]);
     expect(
       some.match(/<figcaption[^>]*>[^<]*Not plotted because all operations failed: b\.</g),
     ).toHaveLength(2);
-    expectIn(
+    expectContains(
       some,
       "<li><b>b</b>: all operations failed, so there are no results to show or plot</li>",
     );
-    expectNot(some, "Crosses: intervals with errors");
+    expectNotContains(some, "Crosses: intervals with errors");
     const none = reportHtml([makeResult(rows.slice(1))]);
-    expectNot(none, "Throughput over time");
-    expectIn(
+    expectNotContains(none, "Throughput over time");
+    expectContains(
       none,
       "<li><b>b</b>: all operations failed, so there are no results to show or plot</li>",
     );
-    expectNot(reportHtml([makeResult(rows.slice(0, 1))]), "all operations failed");
+    expectNotContains(reportHtml([makeResult(rows.slice(0, 1))]), "all operations failed");
   });
 
   test("compares an engine across two results, with ratio, interval and a caveat", () => {
@@ -340,21 +346,24 @@ describe("the report", () => {
     const labels = ["before", "after"];
     const text = reportHtml([result(1, 3), result(2, 3)], { labels });
     const section = text.slice(text.indexOf('id="engines-changes"'), text.indexOf('id="set-1"'));
-    expectIn(section, "Runs from different results were not interleaved");
+    expectContains(section, "Runs from different results were not interleaved");
     expect(section.match(/<td class="t">(hashlog|null)<\/td>/g)).toHaveLength(2);
-    expectIn(section, '<td>2.00<small class="range">2.00 to 2.00</small>');
-    expectIn(section, '<small class="range">better</small>');
-    expectIn(section, '<small class="range">equivalent (within 5 %)</small>');
+    expectContains(section, '<td>2.00<small class="range">2.00 to 2.00</small>');
+    expectContains(section, '<small class="range">better</small>');
+    expectContains(section, '<small class="range">equivalent (within 5 %)</small>');
     const few = reportHtml([result(1, 3), result(2, 1)], { labels });
-    expectIn(few, '<td>2.00<small class="range">a verdict needs 3 runs of each entry</small></td>');
-    expectNot(page, 'id="engines-changes"');
+    expectContains(
+      few,
+      '<td>2.00<small class="range">a verdict needs 3 runs of each entry</small></td>',
+    );
+    expectNotContains(page, 'id="engines-changes"');
     const elsewhere = { ...result(1, 3), environment: { ...ENVIRONMENT, cores: 64 } };
-    expectNot(reportHtml([result(1, 3), elsewhere], { labels }), 'id="engines-changes"');
+    expectNotContains(reportHtml([result(1, 3), elsewhere], { labels }), 'id="engines-changes"');
   });
 
   test("renders a result without rows", () => {
     const text = reportHtml([makeResult([])]);
-    expectIn(text, "Nothing was measured");
-    expectNot(text, "<canvas");
+    expectContains(text, "Nothing was measured");
+    expectNotContains(text, "<canvas");
   });
 });

@@ -4,21 +4,26 @@ import type { Loop, Row } from "../../../reports/model/result.ts";
 import { renderSweepSection } from "../../../reports/page/sweep-section.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
-function sectionOf(rows: readonly Row[]) {
+function renderSection(rows: readonly Row[]) {
   return renderSweepSection(listReportSubjects([makeResult(rows)], [""]));
 }
 
-const sized = (valueBytes: number, run: number, opsPerSec: number, over: Partial<Row> = {}) => {
-  return makeRow({ run, opsPerSec, intervals: 2, over: { factors: { valueBytes }, ...over } });
+const makeSizedRow = (
+  valueBytes: number,
+  run: number,
+  opsPerSec: number,
+  overrides: Partial<Row> = {},
+) => {
+  return makeRow({ run, opsPerSec, intervals: 2, over: { factors: { valueBytes }, ...overrides } });
 };
 
 test("a sweep plots medians with their ranges, and explains missing points", () => {
   const failure = "ENGINE_NO_SPACE: the disk is full";
   const rows = [
-    ...[sized(64, 1, 30), sized(64, 2, 10), sized(64, 3, 20)],
-    ...[sized(256, 1, 5, { failure, operations: 0 }), sized(4096, 1, 7)],
+    ...[makeSizedRow(64, 1, 30), makeSizedRow(64, 2, 10), makeSizedRow(64, 3, 20)],
+    ...[makeSizedRow(256, 1, 5, { failure, operations: 0 }), makeSizedRow(4096, 1, 7)],
   ];
-  const { charts, markup } = sectionOf(rows);
+  const { charts, markup } = renderSection(rows);
   const [chart] = charts;
   const shown = chart!.views[chart!.choices[0]!.initial]!.map((index) => chart!.series[index]);
   expect(shown).toEqual([
@@ -44,7 +49,7 @@ test("a sweep over evenly spaced offered loads shows latency on a linear x axis"
     };
     return makeRow({ loop, intervals: 2 });
   });
-  const { choices, units, xScale } = sectionOf(rows).charts[0]!;
+  const { choices, units, xScale } = renderSection(rows).charts[0]!;
   const { options, initial } = choices[0]!;
   expect([options[initial], units![initial], xScale!.isLog]).toEqual([
     ...["Latency, p99", "nanoseconds", false],
@@ -63,11 +68,14 @@ test("a sweep over offered loads without latencies shows throughput", () => {
     const { latencyNs: _, ...row } = makeRow({ loop, intervals: 2 });
     return { ...row, perOperation: [] };
   });
-  const { choices, xScale } = sectionOf(rows).charts[0]!;
+  const { choices, xScale } = renderSection(rows).charts[0]!;
   expect(choices[0]!.options[choices[0]!.initial]).toBe("Operations per second");
   expect(xScale!.isLog, "1, 2 and 4 form a geometric series").toBe(true);
 });
 
 test("results without a sweep have no sweep section", () => {
-  expect(sectionOf([sized(64, 1, 1), sized(256, 1, 1)])).toEqual({ markup: undefined, charts: [] });
+  expect(renderSection([makeSizedRow(64, 1, 1), makeSizedRow(256, 1, 1)])).toEqual({
+    markup: undefined,
+    charts: [],
+  });
 });

@@ -11,7 +11,7 @@ import {
 import { makeResult, makeRow } from "../fixture.ts";
 import { makeHundredRuns } from "../quorum-fixture.ts";
 
-function setsOf(rows: readonly Row[]) {
+function buildSets(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   return buildComparisonSets(results, listReportSubjects(results, [""]));
 }
@@ -26,7 +26,7 @@ describe("reducing the detail of a large report", () => {
   };
 
   test("a small result keeps full detail, without a note", () => {
-    const sets = setsOf([makeRow(), makeRow({ run: 2 })]);
+    const sets = buildSets([makeRow(), makeRow({ run: 2 })]);
     const full = chooseDetailLevel(sets);
     expect(full).toMatchObject({ everyRun: true, charts: "all" });
     expect(describeOmittedDetail(full)).toBeUndefined();
@@ -35,23 +35,28 @@ describe("reducing the detail of a large report", () => {
 
   test("only the median run of the repeats is kept", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
-    const [group] = thinSet(setsOf(rows)[0]!, detail).groups;
+    const [group] = thinSet(buildSets(rows)[0]!, detail).groups;
     expect(group!.rows.map(({ run }) => run)).toEqual([3]);
   });
 
   test("merged intervals keep their sums and the highest latency", () => {
     const latency = (p99: number) => ({ ...makeRow().latencyNs!, p99 });
-    const of = (index: number, operations: number, p99: number): Interval => {
+    const makeInterval = (index: number, operations: number, p99: number): Interval => {
       const times = { startMs: 1000 * index, durationMs: 1000, warmup: index === 0 };
       return { ...times, operations, errors: index, latencyNs: latency(p99) };
     };
-    const intervals = [of(0, 5, 100), of(1, 7, 900), of(2, 9, 300), of(3, 11, 200)];
+    const intervals = [
+      makeInterval(0, 5, 100),
+      makeInterval(1, 7, 900),
+      makeInterval(2, 9, 300),
+      makeInterval(3, 11, 200),
+    ];
     const samples = [0, 1000, 2000].map((atMs) => ({ atMs, stats: { diskBytes: atMs } }));
     const row = makeRow({ over: { intervals, samples } });
-    const [thin] = thinSet(setsOf([row])[0]!, detail).groups[0]!.rows;
+    const [thin] = thinSet(buildSets([row])[0]!, detail).groups[0]!.rows;
     expect(thin!.intervals).toEqual([
-      { ...of(0, 12, 900), durationMs: 2000, errors: 1, warmup: false },
-      { ...of(2, 20, 300), durationMs: 2000, errors: 5 },
+      { ...makeInterval(0, 12, 900), durationMs: 2000, errors: 1, warmup: false },
+      { ...makeInterval(2, 20, 300), durationMs: 2000, errors: 5 },
     ]);
     expect(thin!.samples!.map(({ atMs }) => atMs)).toEqual([1000, 2000]);
   });

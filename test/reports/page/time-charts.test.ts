@@ -10,8 +10,8 @@ import {
   createThroughputChart,
   listFailedRuns,
 } from "../../../reports/page/time-charts.ts";
-import { allFailed, makeResult, makeRow } from "../fixture.ts";
-import { pairs, setOf, shown } from "./drawn-lines.ts";
+import { makeResult, makeRow, withAllOperationsFailed } from "../fixture.ts";
+import { buildComparisonSet, listShownSeries, toPointPairs } from "./drawn-lines.ts";
 
 const OPEN: Loop = {
   kind: "open",
@@ -24,9 +24,9 @@ const OPEN: Loop = {
 describe("charts over time", () => {
   test("plot each interval at its end time, including the marked warm-up", () => {
     const row = makeRow({ intervals: 4, warmupIntervals: 2 });
-    const chart = createThroughputChart(setOf([row]))!;
-    const line = shown(chart, "")[0]!;
-    expect(pairs(line.points)).toEqual(
+    const chart = createThroughputChart(buildComparisonSet([row]))!;
+    const line = listShownSeries(chart, "")[0]!;
+    expect(toPointPairs(line.points)).toEqual(
       row.intervals.map((each, i) => [i + 1, Number(each.operations.toPrecision(6))]),
     );
     expect(line.warmupEnd).toBe(2);
@@ -37,9 +37,9 @@ describe("charts over time", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0 });
     row.intervals[1] = { ...row.intervals[1]!, durationMs: 500, operations: 10, errors: 3 };
     row.intervals[2] = { ...row.intervals[2]!, durationMs: 0 };
-    const line = shown(createThroughputChart(setOf([row]))!, "")[0]!;
+    const line = listShownSeries(createThroughputChart(buildComparisonSet([row]))!, "")[0]!;
     // Seven of the ten operations succeeded in half a second.
-    expect(pairs(line.points)[1]).toEqual([1.5, 14]);
+    expect(toPointPairs(line.points)[1]).toEqual([1.5, 14]);
     expect(line.points).toHaveLength(4);
     expect(line.errorsAt).toEqual([1]);
     expect(line.warmupEnd).toBeUndefined();
@@ -47,18 +47,18 @@ describe("charts over time", () => {
 
   test("show each store's median run by default, and offer each single run", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => makeRow({ run: i + 1, opsPerSec }));
-    const chart = createThroughputChart(setOf(rows))!;
+    const chart = createThroughputChart(buildComparisonSet(rows))!;
     expect(chart.choices).toEqual([
       { name: "Run", options: ["median run of each store", "run 1", "run 2", "run 3"], initial: 0 },
     ]);
-    expect(shown(chart, "0")).toEqual(shown(chart, "3"));
-    expect(shown(chart, "0")).not.toEqual(shown(chart, "1"));
+    expect(listShownSeries(chart, "0")).toEqual(listShownSeries(chart, "3"));
+    expect(listShownSeries(chart, "0")).not.toEqual(listShownSeries(chart, "1"));
   });
 
   test("draw the offered load of an open loop as a separate line", () => {
-    const chart = createThroughputChart(setOf([makeRow({ loop: OPEN })]))!;
-    const offered = shown(chart, "").find((line) => line.label === "offered")!;
-    expect(pairs(offered.points)).toEqual([
+    const chart = createThroughputChart(buildComparisonSet([makeRow({ loop: OPEN })]))!;
+    const offered = listShownSeries(chart, "").find((line) => line.label === "offered")!;
+    expect(toPointPairs(offered.points)).toEqual([
       [0, 5000],
       [6, 5000],
     ]);
@@ -70,31 +70,37 @@ describe("charts over time", () => {
     ["in steps", { overMs: 4000, steps: 2 }, [0, 5000, 2, 5000, 2, 9000, 6, 9000]],
   ])("draw an offered load that changes %s", (_, change, points) => {
     const loop = { ...OPEN, change: { toPerSec: 9000, ...change } };
-    const chart = createThroughputChart(setOf([makeRow({ loop })]))!;
-    expect(shown(chart, "").find((line) => line.label === "offered")!.points).toEqual(points);
+    const chart = createThroughputChart(buildComparisonSet([makeRow({ loop })]))!;
+    expect(listShownSeries(chart, "").find((line) => line.label === "offered")!.points).toEqual(
+      points,
+    );
   });
 
   test("show p50, p99 and max for one store, but only p99 for many stores", () => {
-    const one = createLatencyChart(setOf([makeRow()]), 1)!;
+    const one = createLatencyChart(buildComparisonSet([makeRow()]), 1)!;
     expect(one.choices[0]!.initial).toBe(0);
-    expect(shown(one, "0").map((line) => line.label)).toEqual([
+    expect(listShownSeries(one, "0").map((line) => line.label)).toEqual([
       "hashlog, p99",
       "hashlog, p50",
       "hashlog, max",
     ]);
     const rows = ["a", "b", "c"].flatMap((engine) => [1, 2].map((run) => makeRow({ engine, run })));
-    const many = createLatencyChart(setOf(rows), 1)!;
+    const many = createLatencyChart(buildComparisonSet(rows), 1)!;
     expect(many.choices.map((choice) => choice.initial)).toEqual([0, 1]);
-    expect(shown(many, "0,1").map((line) => line.label)).toEqual(["a, p99", "b, p99", "c, p99"]);
+    expect(listShownSeries(many, "0,1").map((line) => line.label)).toEqual([
+      "a, p99",
+      "b, p99",
+      "c, p99",
+    ]);
     expect(Object.keys(many.views)).toHaveLength(3 * 4);
     for (const view of Object.values(many.views)) expect(view.length).toBeGreaterThan(0);
   });
 
   test("omit runs in which all operations failed, and list them by name", () => {
     const failing = (engine: string, run: number) =>
-      allFailed(makeRow({ engine, run, opsPerSec: 0 }));
+      withAllOperationsFailed(makeRow({ engine, run, opsPerSec: 0 }));
     const rows = [makeRow({ engine: "a", run: 1 }), failing("a", 2), failing("a", 3)];
-    const set = setOf([...rows, ...[1, 2, 3].map((run) => failing("b", run))]);
+    const set = buildComparisonSet([...rows, ...[1, 2, 3].map((run) => failing("b", run))]);
     for (const chart of [createThroughputChart(set)!, createLatencyChart(set, 1)!]) {
       expect(new Set(chart.series.map((line) => line.slot)).size, "only store a is drawn").toBe(1);
       const views = Object.keys(chart.views).filter((key) => chart.views[key]!.length > 0);
@@ -103,13 +109,13 @@ describe("charts over time", () => {
       );
     }
     expect(listFailedRuns(set)).toEqual(["a run 2", "a run 3", "b"]);
-    const nothing = setOf([failing("b", 1)]);
+    const nothing = buildComparisonSet([failing("b", 1)]);
     expect(createThroughputChart(nothing)).toBeUndefined();
     expect(createLatencyChart(nothing, 1)).toBeUndefined();
   });
 
   test("are absent without intervals", () => {
-    const set = setOf([makeRow({ over: { intervals: [] } })]);
+    const set = buildComparisonSet([makeRow({ over: { intervals: [] } })]);
     expect(createThroughputChart(set)).toBeUndefined();
     expect(createLatencyChart(set, 1)).toBeUndefined();
   });
@@ -124,7 +130,7 @@ describe("event lanes below the charts over time", () => {
 
   test("there is one lane per store and kind, clipped to the run", () => {
     const rows = [makeRow({ over: { events } }), makeRow({ engine: "lmdb" })];
-    const { lanes } = createThroughputChart(setOf(rows))!;
+    const { lanes } = createThroughputChart(buildComparisonSet(rows))!;
     expect(lanes).toEqual({
       list: [
         // A mark is start (s), end (s), count, busy time (ms) and bytes. The run lasts 6 s.
@@ -143,29 +149,31 @@ describe("event lanes below the charts over time", () => {
       ],
       views: { "": [0, 1] },
     });
-    expect(createLatencyChart(setOf(rows), 1)!.lanes!.list).toEqual(lanes!.list);
+    expect(createLatencyChart(buildComparisonSet(rows), 1)!.lanes!.list).toEqual(lanes!.list);
   });
 
   test("each view shows only the events of its own runs", () => {
     const rows = [30, 10, 20].map((opsPerSec, i) => {
-      const told = [{ kind: "merge", startMs: 100 * i, endMs: 100 * i + 50 }];
-      return makeRow({ run: i + 1, opsPerSec, over: { events: told } });
+      const merges = [{ kind: "merge", startMs: 100 * i, endMs: 100 * i + 50 }];
+      return makeRow({ run: i + 1, opsPerSec, over: { events: merges } });
     });
-    const { lanes } = createThroughputChart(setOf(rows))!;
-    const starts = (view: string) => lanes!.views[view]!.map((i) => lanes!.list[i]!.marks[0]);
-    expect([starts("0"), starts("1"), starts("2"), starts("3")]).toEqual([
-      [0.2],
-      [0],
-      [0.1],
-      [0.2],
-    ]);
+    const { lanes } = createThroughputChart(buildComparisonSet(rows))!;
+    const listStartTimes = (view: string) =>
+      lanes!.views[view]!.map((i) => lanes!.list[i]!.marks[0]);
+    expect([
+      listStartTimes("0"),
+      listStartTimes("1"),
+      listStartTimes("2"),
+      listStartTimes("3"),
+    ]).toEqual([[0.2], [0], [0.1], [0.2]]);
   });
 
   test("many events are merged into at most 120 marks that keep the total count", () => {
     const many = Array.from({ length: 4000 }, (_, i) => {
       return { kind: "stall", startMs: i, endMs: i + 0.5 };
     });
-    const [lane] = createThroughputChart(setOf([makeRow({ over: { events: many } })]))!.lanes!.list;
+    const [lane] = createThroughputChart(buildComparisonSet([makeRow({ over: { events: many } })]))!
+      .lanes!.list;
     expect(lane!.details.length).toBeLessThanOrEqual(120);
     let count = 0;
     for (let i = 2; i < lane!.marks.length; i += 5) count += lane!.marks[i]!;
@@ -180,7 +188,7 @@ describe("event lanes below the charts over time", () => {
     const rows = [1, 2].flatMap((run) =>
       ["a", "b"].map((engine) => makeRow({ engine, run, over: { faults } })),
     );
-    const { lanes } = createThroughputChart(setOf(rows))!;
+    const { lanes } = createThroughputChart(buildComparisonSet(rows))!;
     expect(lanes!.list).toEqual([
       { label: "fault: dc-loss", kind: "fault", marks: [4, 6, 1, -1, -1], details: ["dc1"] },
       { label: "fault: kill", kind: "fault", marks: [1, 1.5, 1, 500, -1], details: ["n1, n2"] },
@@ -189,7 +197,7 @@ describe("event lanes below the charts over time", () => {
   });
 
   test("there are no lanes without events", () => {
-    expect(createThroughputChart(setOf([makeRow()]))!.lanes).toBeUndefined();
+    expect(createThroughputChart(buildComparisonSet([makeRow()]))!.lanes).toBeUndefined();
   });
 });
 
@@ -198,29 +206,36 @@ describe("the success rate chart", () => {
     const row = makeRow({ intervals: 3, warmupIntervals: 0, over: { errors: 1 } });
     row.intervals[1] = { ...row.intervals[1]!, operations: 40, errors: 10 };
     row.intervals[2] = { ...row.intervals[2]!, operations: 0 };
-    const chart = createSuccessRateChart(setOf([row]))!;
-    expect(pairs(shown(chart, "")[0]!.points)).toEqual([
+    const chart = createSuccessRateChart(buildComparisonSet([row]))!;
+    expect(toPointPairs(listShownSeries(chart, "")[0]!.points)).toEqual([
       [1, 100],
       [2, 75],
     ]);
   });
 
   test("plots 0 % for a run in which all operations failed", () => {
-    const chart = createSuccessRateChart(setOf([allFailed(makeRow({ intervals: 2 }))]))!;
-    expect(shown(chart, "")[0]!.points).toEqual([1, 0, 2, 0]);
+    const chart = createSuccessRateChart(
+      buildComparisonSet([withAllOperationsFailed(makeRow({ intervals: 2 }))]),
+    )!;
+    expect(listShownSeries(chart, "")[0]!.points).toEqual([1, 0, 2, 0]);
   });
 
   test("appears only if there were errors or injected faults", () => {
-    expect(createSuccessRateChart(setOf([makeRow()]))).toBeUndefined();
+    expect(createSuccessRateChart(buildComparisonSet([makeRow()]))).toBeUndefined();
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
-    expect(createSuccessRateChart(setOf([makeRow({ over: { faults } })]))).toBeDefined();
+    expect(
+      createSuccessRateChart(buildComparisonSet([makeRow({ over: { faults } })])),
+    ).toBeDefined();
   });
 });
 
 const base = makeRow({ intervals: 1, operations: ["READ"] });
 
 /** Returns a row with a one-second interval for each list of latencies. */
-function rowOf(latencies: readonly (readonly number[])[], over: Partial<Row> = {}): Row {
+function makeLatencyRow(
+  latencies: readonly (readonly number[])[],
+  overrides: Partial<Row> = {},
+): Row {
   const intervals = latencies.map((values, index): Interval => {
     const histogram = new Histogram();
     for (const value of values) histogram.record(value);
@@ -228,10 +243,10 @@ function rowOf(latencies: readonly (readonly number[])[], over: Partial<Row> = {
     const times = { startMs: 1000 * index, durationMs: 1000, warmup: index === 0 };
     return { ...times, operations: values.length, errors: 0, serviceHistograms };
   });
-  return { ...base, intervals, ...over };
+  return { ...base, intervals, ...overrides };
 }
 
-function chartOf(rows: readonly Row[], floorNs = 1) {
+function buildHeatChart(rows: readonly Row[], floorNs = 1) {
   const results = [makeResult(rows)];
   return createHeatChart(
     buildComparisonSets(results, listReportSubjects(results, [""]))[0]!,
@@ -242,7 +257,7 @@ function chartOf(rows: readonly Row[], floorNs = 1) {
 describe("the heat map of latencies", () => {
   test("has a column per interval, and a log-scaled count digit per latency band", () => {
     const thousand = Array.from({ length: 999 }, () => 1000);
-    const chart = chartOf([rowOf([[100, 1000], thousand, [10_000]])])!;
+    const chart = buildHeatChart([makeLatencyRow([[100, 1000], thousand, [10_000]])])!;
     // With eight bands per decade, 100 ns is band 16, 1 µs is band 24 and 10 µs is band 32.
     expect([chart.firstBand, chart.lastBand, chart.bandsPerDecade]).toEqual([16, 32, 8]);
     expect(chart.maps).toEqual([
@@ -256,7 +271,7 @@ describe("the heat map of latencies", () => {
   });
 
   test("merges many intervals without losing operations", () => {
-    const chart = chartOf([rowOf(Array.from({ length: 150 }, () => [500]))])!;
+    const chart = buildHeatChart([makeLatencyRow(Array.from({ length: 150 }, () => [500]))])!;
     const [map] = chart.maps;
     expect(map!.columns).toHaveLength(50);
     expect(map!.edges.slice(-2)).toEqual([147, 150]);
@@ -264,15 +279,18 @@ describe("the heat map of latencies", () => {
   });
 
   test("offers each store, and raises latencies to the clock resolution", () => {
-    const chart = chartOf([rowOf([[1], [2]]), rowOf([[50], [50]], { engine: "lmdb" })], 10)!;
+    const chart = buildHeatChart(
+      [makeLatencyRow([[1], [2]]), makeLatencyRow([[50], [50]], { engine: "lmdb" })],
+      10,
+    )!;
     expect(chart.choices[0]!.options).toEqual(["hashlog", "lmdb"]);
     expect(chart.firstBand).toBe(8);
   });
 
   test("is absent with a single interval or without interval histograms", () => {
-    expect(chartOf([rowOf([[5]])])).toBeUndefined();
-    const row = rowOf([[5], [5]]);
+    expect(buildHeatChart([makeLatencyRow([[5]])])).toBeUndefined();
+    const row = makeLatencyRow([[5], [5]]);
     for (const interval of row.intervals) delete interval.serviceHistograms;
-    expect(chartOf([row])).toBeUndefined();
+    expect(buildHeatChart([row])).toBeUndefined();
   });
 });

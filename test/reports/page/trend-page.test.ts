@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { type MetricTrend, renderTrendPage } from "../../../reports/page/trend-page.ts";
 import { findChromium, readCanvases } from "./browser.ts";
-import { reportPages } from "./browser-page.ts";
+import { setUpReportPages } from "./browser-page.ts";
 
 const HOSTILE = "</script><script>alert(1)</script>";
 const SLOWER: MetricTrend = {
@@ -26,7 +26,7 @@ test("the trend page escapes metric and commit names", () => {
 const executable = findChromium();
 
 describe.skipIf(!executable)("the trend page in a browser (needs Chromium)", () => {
-  const pages = reportPages(executable);
+  const pages = setUpReportPages(executable);
 
   test("draws the values and the segment means, and lists commits in a table", async () => {
     await pages.open(renderTrendPage("regressed", [SLOWER]));

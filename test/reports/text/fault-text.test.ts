@@ -29,6 +29,6 @@ test("the verdict covers only engines for which cases were run", () => {
   expect(describeFaultVerdict([row, tried])).toBe(
     "No silent data loss, wrong data, crash or hang in these cases: y.",
   );
-  const liar = { ...tried, engine: "z", missingKey: 1 };
-  expect(describeFaultVerdict([row, tried, liar])).toMatch(/: z\. Not affected: y\.$/);
+  const losesData = { ...tried, engine: "z", missingKey: 1 };
+  expect(describeFaultVerdict([row, tried, losesData])).toMatch(/: z\. Not affected: y\.$/);
 });

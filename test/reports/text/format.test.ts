@@ -12,7 +12,7 @@ import {
   formatRoughly,
 } from "../../../reports/text/format.ts";
 
-const plain = (text: string): string => text.replaceAll("\u202f", " ");
+const normaliseSpaces = (text: string): string => text.replaceAll("\u202f", " ");
 
 describe("human-readable formatting", () => {
   test.each([
@@ -43,7 +43,9 @@ describe("human-readable formatting", () => {
     [12, "12.0"],
     [0, "0"],
     [undefined, ABSENT],
-  ])("formats the rate %s as %s", (value, text) => expect(plain(formatRate(value))).toBe(text));
+  ])("formats the rate %s as %s", (value, text) =>
+    expect(normaliseSpaces(formatRate(value))).toBe(text),
+  );
 
   test.each([
     [34, "34.0 ns"],
@@ -52,13 +54,17 @@ describe("human-readable formatting", () => {
     [1_500_000_000, "1.50 s"],
     [0, "0 ns"],
     [Number.NaN, ABSENT],
-  ])("formats %s ns as %s", (value, text) => expect(plain(formatNanoseconds(value))).toBe(text));
+  ])("formats %s ns as %s", (value, text) =>
+    expect(normaliseSpaces(formatNanoseconds(value))).toBe(text),
+  );
 
   test.each([
     [512, "512 B"],
     [1024, "1.00 KiB"],
     [64 * 1024 * 1024, "64.0 MiB"],
-  ])("formats %d bytes as %s", (value, text) => expect(plain(formatBytes(value))).toBe(text));
+  ])("formats %d bytes as %s", (value, text) =>
+    expect(normaliseSpaces(formatBytes(value))).toBe(text),
+  );
 
   test.each([
     [850, "850 ms"],
@@ -66,7 +72,9 @@ describe("human-readable formatting", () => {
     [59_990, "1 min 0 s"],
     [200_000, "3 min 20 s"],
     [7_500_000, "2 h 5 min"],
-  ])("formats %d ms as %s", (value, text) => expect(plain(formatDuration(value))).toBe(text));
+  ])("formats %d ms as %s", (value, text) =>
+    expect(normaliseSpaces(formatDuration(value))).toBe(text),
+  );
 
   test("drops a timestamp's fractional seconds, and leaves other text unchanged", () => {
     expect(formatInstant("2026-01-31T12:00:00.123Z")).toBe("2026-01-31 12:00:00 UTC");

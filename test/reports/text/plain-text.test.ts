@@ -28,10 +28,10 @@ test("special characters of Markdown and HTML are escaped", () => {
   expect(escapeMarkdownLine("<b>*a*</b>\n`b` | [c](d) _e_ ~f~ $g$ & \\")).toBe(
     "&lt;b&gt;\\*a\\*&lt;/b&gt; \\`b\\` \\| \\[c\\](d) \\_e\\_ \\~f\\~ \\$g\\$ &amp; \\\\",
   );
-  const begun = ["# a", "- a", "12. a", "3) a", "=== a", "\n    a", "-5 %"].map(
+  const escapedBlocks = ["# a", "- a", "12. a", "3) a", "=== a", "\n    a", "-5 %"].map(
     escapeMarkdownBlock,
   );
-  expect(begun).toEqual(["\\# a", "\\- a", "12\\. a", "3\\) a", "\\=== a", "a", "\\-5 %"]);
+  expect(escapedBlocks).toEqual(["\\# a", "\\- a", "12\\. a", "3\\) a", "\\=== a", "a", "\\-5 %"]);
   expect(escapeMarkup(`<a href="x" title='y'>\0&`)).toBe(
     "&lt;a href=&quot;x&quot; title=&#39;y&#39;&gt;\\u0000&amp;",
   );

@@ -5,7 +5,7 @@ import { reportHtml } from "../../../reports/page/report-page.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 
-const FAR = "the measurement is far from the prediction";
+const FAR_FROM_PREDICTION = "the measurement is far from the prediction";
 
 /** @param staleReads the number of stale reads out of 100,000, at R=1 W=1 */
 function renderReport(staleReads: number, predicted: number): string {
@@ -14,10 +14,10 @@ function renderReport(staleReads: number, predicted: number): string {
 }
 
 test("a report warns if a measurement is far above or below its prediction", () => {
-  expect(renderReport(0, 0.3).includes(FAR)).toBe(true);
-  expect(renderReport(30_000, 0.01).includes(FAR)).toBe(true);
-  expect(renderReport(33_000, 0.3).includes(FAR)).toBe(false);
-  expect(renderReport(0, 0.00001).includes(FAR)).toBe(false);
+  expect(renderReport(0, 0.3).includes(FAR_FROM_PREDICTION)).toBe(true);
+  expect(renderReport(30_000, 0.01).includes(FAR_FROM_PREDICTION)).toBe(true);
+  expect(renderReport(33_000, 0.3).includes(FAR_FROM_PREDICTION)).toBe(false);
+  expect(renderReport(0, 0.00001).includes(FAR_FROM_PREDICTION)).toBe(false);
 });
 
 test("a report does not recommend a setting for which stale reads are predicted", () => {

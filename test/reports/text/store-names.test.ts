@@ -32,22 +32,26 @@ test("consistency levels are spelled out, and settings common to all are omitted
 });
 
 test("variants of an engine are named by the settings that differ", () => {
-  const names = (variants: readonly Record<string, string | number>[]) => {
+  const listShortNames = (variants: readonly Record<string, string | number>[]) => {
     const rows = variants.map((settings) => {
-      const words = Object.entries(settings).map(([name, value]) => ` ${name}=${value}`);
-      return makeRow({ engine: `lsm${words.join("")}` });
+      const assignments = Object.entries(settings).map(([name, value]) => ` ${name}=${value}`);
+      return makeRow({ engine: `lsm${assignments.join("")}` });
     });
     const all = listReportSubjects([makeResult([...rows, makeRow({ engine: "lmdb" })])], ["label"]);
     return shortenStoreNames(all).map(({ name }) => name);
   };
   const shared = { memtableBytes: 65536, tableBytes: 262144 };
   const policies = ["leveled", "lazy-leveled", "./mine.ts"];
-  expect(names(policies.map((compaction) => ({ compaction, ...shared })))).toEqual([
+  expect(listShortNames(policies.map((compaction) => ({ compaction, ...shared })))).toEqual([
     ...["lsm leveled", "lsm lazy-leveled", "lsm ./mine.ts", "lmdb"],
   ]);
-  expect(names([{}, shared])).toEqual(["lsm", "lsm memtableBytes=65536 tableBytes=262144", "lmdb"]);
-  expect(names([shared, { ...shared, tableBytes: 1 }])).toEqual([
+  expect(listShortNames([{}, shared])).toEqual([
+    "lsm",
+    "lsm memtableBytes=65536 tableBytes=262144",
+    "lmdb",
+  ]);
+  expect(listShortNames([shared, { ...shared, tableBytes: 1 }])).toEqual([
     ...["lsm tableBytes=262144", "lsm tableBytes=1", "lmdb"],
   ]);
-  expect(names([{ memtableBytes: 1 }])).toEqual(["lsm memtableBytes=1", "lmdb"]);
+  expect(listShortNames([{ memtableBytes: 1 }])).toEqual(["lsm memtableBytes=1", "lmdb"]);
 });

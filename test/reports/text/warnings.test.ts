@@ -8,10 +8,10 @@ test("a durability note shared by several stores appears once, with their names"
   const engines = ["leveldb", "lmdb", "leveldb"];
   const rows = engines.map((engine) => ({ ...makeRow({ engine }), durabilityNote }));
   const result = makeResult([...rows, makeRow({ engine: "hashlog" })]);
-  const said = listReportWarnings([result], ["one"]).filter((text) =>
+  const warnings = listReportWarnings([result], ["one"]).filter((text) =>
     text.includes("drive's cache"),
   );
-  expect(said).toEqual([`leveldb, lmdb: ${durabilityNote}`]);
+  expect(warnings).toEqual([`leveldb, lmdb: ${durabilityNote}`]);
 });
 
 test("a run that lost an agent is partial, and the warning names the agent", () => {
@@ -32,10 +32,10 @@ test("a run that lost an agent is partial, and the warning names the agent", () 
 test("saturated load generators are counted for each run", () => {
   const generators = [true, false].map((isBottleneck) => ({ opsPerSec: 1, busy: 1, isBottleneck }));
   const rows = [makeRow({ over: { cores: 2, generators } }), makeRow({ engine: "lsm" })];
-  const said = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+  const warnings = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
     it.includes("were saturated"),
   );
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     "Load generators were saturated, so the store may be faster with more cores: hashlog " +
       "workloada run 1 (1 of 2).",
   ]);
@@ -43,8 +43,8 @@ test("saturated load generators are counted for each run", () => {
 
 test("a fault scheduled after the end of a run causes a warning", () => {
   const faults = [1, 1e9].map((atMs) => ({ kind: "kill", atMs, of: ["redis-1"] }));
-  const said = listReportWarnings([makeResult([makeRow({ over: { faults } })])], ["one"]);
-  const late = said.filter((text) => text.includes("ended before"));
+  const warnings = listReportWarnings([makeResult([makeRow({ over: { faults } })])], ["one"]);
+  const late = warnings.filter((text) => text.includes("ended before"));
   expect(late).toEqual([expect.stringMatching(/^hashlog workloada run 1 .* kill redis-1 at /)]);
 });
 
@@ -69,10 +69,10 @@ test("short runs cause a warning, unless simulated or evaluated by `choose`", ()
 test("failed operations are counted, and the first error is quoted", () => {
   const over = { errors: 1200, errorSamples: ["127.0.0.1:1: no answer\ncame", "another"] };
   const rows = [makeRow({ over }), makeRow({ engine: "lsm", over: { errors: 1 } })];
-  const said = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
+  const warnings = listReportWarnings([makeResult(rows)], ["one"]).filter((it) =>
     it.includes("failed:"),
   );
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     "Operations failed: hashlog workloada run 1 (1,200, first error: 127.0.0.1:1: no answer " +
       "came), lsm workloada run 1 (1).",
   ]);

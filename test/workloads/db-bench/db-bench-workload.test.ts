@@ -6,15 +6,15 @@ import {
 } from "../../../workloads/db-bench/benchmarks.ts";
 import { DbBenchWorkload } from "../../../workloads/db-bench/db-bench-workload.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { operation, take, text } from "../operation.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { createBlankOperation, decodeLatin1, takeClientOperations } from "../operation.ts";
 
-function workload(benchmark: string, records = 1000, operations = records): DbBenchWorkload {
+function createWorkload(benchmark: string, records = 1000, operations = records): DbBenchWorkload {
   return new DbBenchWorkload({ benchmark, records, operations, seed: 1 });
 }
 
 /** Formats a key as db_bench does: the number in eight big-endian bytes, padded with "0". */
-function keyOf(keyNumber: number, bytes = 16): string {
+function formatKey(keyNumber: number, bytes = 16): string {
   const key = Buffer.alloc(bytes, "0");
   key.writeBigUInt64BE(BigInt(keyNumber), 0);
   return key.toString("latin1");
@@ -22,20 +22,22 @@ function keyOf(keyNumber: number, bytes = 16): string {
 
 describe("db_bench", () => {
   test("fillseq writes every key in order, interleaving the clients", () => {
-    const keys = take(workload("fillseq").runClient(0, 1), 1000);
+    const keys = takeClientOperations(createWorkload("fillseq").runClient(0, 1), 1000);
     keys.forEach((put, i) => {
       expect(put.kind).toBe(OperationKind.insert);
       expect(put.keyNumber).toBe(i);
-      expect(text(put.key)).toBe(keyOf(i));
+      expect(decodeLatin1(put.key)).toBe(formatKey(i));
       expect(put.value.length).toBe(100);
       expect(put.field).toBe(-1);
     });
-    const second = take(workload("fillseq").runClient(1, 3), 3).map((put) => put.keyNumber);
+    const second = takeClientOperations(createWorkload("fillseq").runClient(1, 3), 3).map(
+      (put) => put.keyNumber,
+    );
     expect(second).toEqual([1, 4, 7]);
   });
 
   test("fillrandom draws with replacement, so it writes about 63 % of the keys", () => {
-    const puts = take(workload("fillrandom", 20_000).runClient(0, 1), 20_000);
+    const puts = takeClientOperations(createWorkload("fillrandom", 20_000).runClient(0, 1), 20_000);
     const distinct = new Set(puts.map((put) => put.keyNumber)).size;
     expect(distinct / 20_000).toBeCloseTo(1 - 1 / Math.E, 1.9);
   });
@@ -44,26 +46,29 @@ describe("db_bench", () => {
     const names = ["overwrite", "readrandom", "readmissing", "seekrandom", "deleterandom"];
     for (const name of [...names, "fillrandom", "readwhilewriting"]) {
       const counts = new Array<number>(100).fill(0);
-      for (const { keyNumber } of take(workload(name, 100).runClient(0, 1), 20_000)) {
+      for (const { keyNumber } of takeClientOperations(
+        createWorkload(name, 100).runClient(0, 1),
+        20_000,
+      )) {
         counts[keyNumber] = counts[keyNumber]! + 1;
       }
-      expect(chiSquareP(counts, new Array(100).fill(0.01)), name).toBeGreaterThan(1e-4);
+      expect(computeChiSquarePValue(counts, new Array(100).fill(0.01)), name).toBeGreaterThan(1e-4);
     }
   });
 
   test("readmissing reads keys that are one byte longer than the stored keys", () => {
-    for (const read of take(workload("readmissing").runClient(0, 1), 20)) {
-      expect(text(read.key)).toBe(keyOf(read.keyNumber, 17));
+    for (const read of takeClientOperations(createWorkload("readmissing").runClient(0, 1), 20)) {
+      expect(decodeLatin1(read.key)).toBe(formatKey(read.keyNumber, 17));
     }
   });
 
   test("the load phase writes each key once, out of order, for any client count", () => {
     for (const clients of [1, 3, 7]) {
-      const filled = workload("readrandom");
+      const filled = createWorkload("readrandom");
       const keys: number[] = [];
       for (let index = 0; index < clients; index++) {
         const count = filled.loadCount(index, clients);
-        const inserts = take(filled.loadClient(index, clients), count);
+        const inserts = takeClientOperations(filled.loadClient(index, clients), count);
         keys.push(...inserts.map((insert) => insert.keyNumber));
       }
       expect(new Set(keys).size).toBe(1000);
@@ -73,18 +78,20 @@ describe("db_bench", () => {
   });
 
   test("readseq and readreverse are a single scan from the first or the last key", () => {
-    const [forward] = take(workload("readseq", 500, 400).runClient(0, 1), 1);
+    const [forward] = takeClientOperations(createWorkload("readseq", 500, 400).runClient(0, 1), 1);
     expect(forward).toMatchObject({ kind: OperationKind.scan, keyNumber: 0, scanLength: 400 });
-    const [backward] = take(workload("readreverse", 500).runClient(0, 1), 1);
+    const [backward] = takeClientOperations(createWorkload("readreverse", 500).runClient(0, 1), 1);
     expect(backward).toMatchObject({ kind: OperationKind.scan, keyNumber: 499, scanLength: 500 });
     expect(findDbBenchmark("readseq")).toMatchObject({ shape: "scan", reverse: false });
     expect(findDbBenchmark("readreverse")).toMatchObject({ shape: "scan", reverse: true });
-    expect(take(workload("seekrandom").runClient(0, 1), 1)[0]!.scanLength).toBe(1);
+    expect(
+      takeClientOperations(createWorkload("seekrandom").runClient(0, 1), 1)[0]!.scanLength,
+    ).toBe(1);
   });
 
   test("values do not repeat within the value pool, and may be empty", () => {
-    const client = workload("fillrandom").runClient(0, 1);
-    const values = take(client, 2000).map((put) => text(put.value));
+    const client = createWorkload("fillrandom").runClient(0, 1);
+    const values = takeClientOperations(client, 2000).map((put) => decodeLatin1(put.value));
     expect(new Set(values).size).toBe(2000);
     const empty = new DbBenchWorkload({
       benchmark: "fillseq",
@@ -93,22 +100,22 @@ describe("db_bench", () => {
       seed: 1,
       valueBytes: 0,
     });
-    expect(take(empty.runClient(0, 1), 3)[2]!.value.length).toBe(0);
+    expect(takeClientOperations(empty.runClient(0, 1), 3)[2]!.value.length).toBe(0);
   });
 
   test("key numbers above 2^32 are encoded, and each benchmark yields its operation", () => {
-    const far = new DbBenchWorkload({
+    const huge = new DbBenchWorkload({
       benchmark: "readrandom",
       records: 2 ** 45,
       operations: 1,
       seed: 2,
     });
-    for (const read of take(far.runClient(0, 1), 20))
-      expect(text(read.key)).toBe(keyOf(read.keyNumber));
+    for (const read of takeClientOperations(huge.runClient(0, 1), 20))
+      expect(decodeLatin1(read.key)).toBe(formatKey(read.keyNumber));
     for (const name of DB_BENCHMARK_NAMES) {
-      const filled = operation();
+      const filled = createBlankOperation();
       filled.keyNumber = -1;
-      workload(name).runClient(0, 1).next(filled);
+      createWorkload(name).runClient(0, 1).next(filled);
       expect(filled.keyNumber).toBeGreaterThanOrEqual(0);
       if (name !== "mixgraph") expect(filled.kind, name).toBe(findDbBenchmark(name).kind);
       expect(findDbBenchmark(name).store).toBe(/^fill/.test(name) ? "empty" : "filled");
@@ -116,14 +123,16 @@ describe("db_bench", () => {
   });
 
   test("fillsync runs 1/1000 of the operations on 1/1000 of the keys", () => {
-    const synced = workload("fillsync", 50_000, 50);
+    const synced = createWorkload("fillsync", 50_000, 50);
     expect(synced.keyCount).toBe(50);
     expect(synced.recordCount).toBe(50_000);
-    const keys = new Set(take(synced.runClient(0, 1), 2000).map((put) => put.keyNumber));
+    const keys = new Set(
+      takeClientOperations(synced.runClient(0, 1), 2000).map((put) => put.keyNumber),
+    );
     expect(Math.max(...keys)).toBe(49);
-    expect(workload("fillsync", 10).keyCount).toBe(1);
-    const operations = (name: string, asked: number) =>
-      countDbBenchOperations(findDbBenchmark(name), asked);
+    expect(createWorkload("fillsync", 10).keyCount).toBe(1);
+    const operations = (name: string, requested: number) =>
+      countDbBenchOperations(findDbBenchmark(name), requested);
     expect(operations("fillsync", 1e6)).toBe(1000);
     expect(operations("fillsync", 999)).toBe(1);
     expect(operations("compact", 1e6)).toBe(1);
@@ -131,7 +140,9 @@ describe("db_bench", () => {
   });
 
   test("fillbatch writes in key order", () => {
-    const keys = take(workload("fillbatch").runClient(0, 1), 5).map((put) => put.keyNumber);
+    const keys = takeClientOperations(createWorkload("fillbatch").runClient(0, 1), 5).map(
+      (put) => put.keyNumber,
+    );
     expect(keys).toEqual([0, 1, 2, 3, 4]);
   });
 
@@ -144,7 +155,8 @@ describe("db_bench", () => {
   });
 
   test("the same seed and client produce the same operations", () => {
-    const stream = (index: number) => take(workload("fillrandom").runClient(index, 2), 100);
+    const stream = (index: number) =>
+      takeClientOperations(createWorkload("fillrandom").runClient(index, 2), 100);
     expect(stream(0)).toEqual(stream(0));
     expect(stream(0)).not.toEqual(stream(1));
   });

@@ -8,13 +8,13 @@ import {
 } from "../../../workloads/db-bench/mixgraph.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { take, text } from "../operation.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { decodeLatin1, takeClientOperations } from "../operation.ts";
 import { hashBigInt } from "../ycsb/big-fnv.ts";
 
 const DRAWS = 300_000;
 
-function drawn(next: () => number, cells: number, draws = DRAWS): number[] {
+function countDraws(next: () => number, cells: number, draws = DRAWS): number[] {
   const counts = new Array<number>(cells).fill(0);
   for (let i = 0; i < draws; i++) {
     const cell = next();
@@ -27,7 +27,7 @@ function drawn(next: () => number, cells: number, draws = DRAWS): number[] {
  * Returns the hotness of range x (1-based): an independent implementation of the two-term
  * exponential in Cao et al., FAST 2020.
  */
-function hotness(x: number): number {
+function computeHotness(x: number): number {
   return 14.18 * Math.exp(-2.917 * x) + 0.0164 * Math.exp(-0.08082 * x);
 }
 
@@ -36,9 +36,11 @@ describe("key ranges", () => {
     const random = new Random(11);
     const keys = new MixgraphKeys(3000, new Random(5));
     expect(keys.rangeSize).toBe(100);
-    const counts = drawn(() => Math.floor(keys.next(random) / 100), 30);
-    const amplify = Math.floor(1 / hotness(30)) + 1;
-    const shares = Array.from({ length: 30 }, (_, i) => Math.floor(amplify * hotness(i + 1)));
+    const counts = countDraws(() => Math.floor(keys.next(random) / 100), 30);
+    const amplify = Math.floor(1 / computeHotness(30)) + 1;
+    const shares = Array.from({ length: 30 }, (_, i) =>
+      Math.floor(amplify * computeHotness(i + 1)),
+    );
     const sum = shares.reduce((total, share) => total + share, 0);
     // Ranges are shuffled, so cold ranges with equal weights cannot be distinguished. Ranges of the
     // same weight are pooled into one cell. The cells' counts differ widely, so sorting by count
@@ -46,10 +48,10 @@ describe("key ranges", () => {
     const sorted = [...counts].sort((a, b) => b - a);
     const cells = [...new Set(shares)].map((share) => {
       const same = shares.filter((each) => each === share).length;
-      const taken = sorted.splice(0, same).reduce((total, count) => total + count, 0);
-      return { probability: (same * share) / sum, observed: taken };
+      const observed = sorted.splice(0, same).reduce((total, count) => total + count, 0);
+      return { probability: (same * share) / sum, observed };
     });
-    const p = chiSquareP(
+    const p = computeChiSquarePValue(
       cells.map(({ observed }) => observed),
       cells.map(({ probability }) => probability),
     );
@@ -61,12 +63,12 @@ describe("key ranges", () => {
     const hottest = (seed: number) => {
       const keys = new MixgraphKeys(300, new Random(seed));
       const random = new Random(1);
-      const counts = drawn(() => Math.floor(keys.next(random) / 10), 30, 2000);
+      const counts = countDraws(() => Math.floor(keys.next(random) / 10), 30, 2000);
       return counts.indexOf(Math.max(...counts));
     };
-    const places = [1, 2, 3, 4, 5, 6].map(hottest);
-    expect(new Set(places).size).toBeGreaterThan(2);
-    expect(places).toEqual([1, 2, 3, 4, 5, 6].map(hottest));
+    const hottestRanges = [1, 2, 3, 4, 5, 6].map(hottest);
+    expect(new Set(hottestRanges).size).toBeGreaterThan(2);
+    expect(hottestRanges).toEqual([1, 2, 3, 4, 5, 6].map(hottest));
   });
 
   test("yield only valid key numbers, even with fewer records than ranges", () => {
@@ -85,24 +87,24 @@ test("a key within its range follows the power law of its hashed rank", () => {
   const size = 400;
   const keys = new MixgraphKeys(30 * size, new Random(7));
   const random = new Random(8);
-  const counts = drawn(() => keys.next(random) % size, size);
-  const law = new Array<number>(size).fill(0);
+  const counts = countDraws(() => keys.next(random) % size, size);
+  const probabilities = new Array<number>(size).fill(0);
   for (let i = 0; i < size; i++) {
     const rank = Math.ceil((i / size / 0.002312) ** (1 / 0.3467));
     const offset = Number(hashBigInt(BigInt(rank)) % BigInt(size));
-    law[offset] = law[offset]! + 1 / size;
+    probabilities[offset] = probabilities[offset]! + 1 / size;
   }
-  expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
+  expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(1e-4);
 });
 
 test("the operation mix is 83 % gets, 14 % puts and 3 % scans", () => {
   const random = new Random(2);
-  const counts = drawn(() => drawMixgraphKind(random), 6);
-  const law = new Array<number>(6).fill(0);
-  law[OperationKind.read] = 0.83;
-  law[OperationKind.update] = 0.14;
-  law[OperationKind.scan] = 0.03;
-  expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
+  const counts = countDraws(() => drawMixgraphKind(random), 6);
+  const probabilities = new Array<number>(6).fill(0);
+  probabilities[OperationKind.read] = 0.83;
+  probabilities[OperationKind.update] = 0.14;
+  probabilities[OperationKind.scan] = 0.03;
+  expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(1e-4);
 });
 
 /** Returns P(X <= x) for the generalized Pareto distribution with theta = 0. */
@@ -114,23 +116,26 @@ function paretoCdf(x: number, k: number, sigma: number): number {
  * Returns the probabilities of ceil(X) modulo `max`, indexed from 0 to `max`. With `keepsMax`, the
  * value `max` itself does not wrap to 0.
  */
-function cutLaw(k: number, sigma: number, max: number, keepsMax: boolean): number[] {
-  const law = new Array<number>(max + 1).fill(0);
+function computeWrappedPareto(k: number, sigma: number, max: number, keepsMax: boolean): number[] {
+  const probabilities = new Array<number>(max + 1).fill(0);
   const upTo = 4e6;
   for (let x = 1; x <= upTo; x++) {
     const cell = x < max || (keepsMax && x === max) ? x : x % max;
-    law[cell] = law[cell]! + paretoCdf(x, k, sigma) - paretoCdf(x - 1, k, sigma);
+    probabilities[cell] =
+      probabilities[cell]! + paretoCdf(x, k, sigma) - paretoCdf(x - 1, k, sigma);
   }
   // The modulus spreads the remaining tail evenly.
   const rest = 1 - paretoCdf(upTo, k, sigma);
-  for (let cell = 0; cell < max; cell++) law[cell] = law[cell]! + rest / max;
-  return law;
+  for (let cell = 0; cell < max; cell++) probabilities[cell] = probabilities[cell]! + rest / max;
+  return probabilities;
 }
 
 test("value sizes follow the generalized Pareto distribution", () => {
   const random = new Random(21);
-  const counts = drawn(() => drawMixgraphValueBytes(random), 1025);
-  expect(chiSquareP(counts, cutLaw(0.2615, 25.45, 1024, true))).toBeGreaterThan(1e-4);
+  const counts = countDraws(() => drawMixgraphValueBytes(random), 1025);
+  expect(
+    computeChiSquarePValue(counts, computeWrappedPareto(0.2615, 25.45, 1024, true)),
+  ).toBeGreaterThan(1e-4);
   const mean = counts.reduce((sum, count, size) => sum + count * size, 0) / DRAWS;
   // The distribution's mean is sigma / (1 - k) = 34.5, and rounding up adds about 0.5.
   expect(mean).toBeGreaterThan(33.5);
@@ -139,12 +144,12 @@ test("value sizes follow the generalized Pareto distribution", () => {
 
 test("scan lengths follow the generalized Pareto distribution, modulo 10,000", () => {
   const random = new Random(22);
-  const counts = drawn(() => drawMixgraphScanLength(random), 10_001);
-  const law = cutLaw(2.517, 14.236, 10_000, false);
+  const counts = countDraws(() => drawMixgraphScanLength(random), 10_001);
+  const probabilities = computeWrappedPareto(2.517, 14.236, 10_000, false);
   // A scan length of 0 is raised to 1.
-  law[1] = law[1]! + law[0]!;
-  law[0] = 0;
-  expect(chiSquareP(counts, law)).toBeGreaterThan(1e-4);
+  probabilities[1] = probabilities[1]! + probabilities[0]!;
+  probabilities[0] = 0;
+  expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(1e-4);
 });
 
 describe("the workload", () => {
@@ -152,12 +157,12 @@ describe("the workload", () => {
     new DbBenchWorkload({ benchmark: "mixgraph", records: 9000, operations: 100, seed });
 
   test("only puts carry a value, the values vary, and only scans have a length", () => {
-    const operations = take(workload().runClient(0, 1), 5000);
+    const operations = takeClientOperations(workload().runClient(0, 1), 5000);
     const values = new Set<string>();
     for (const { kind, value, scanLength, key } of operations) {
       expect(key).toHaveLength(16);
       if (kind !== OperationKind.update) expect(value).toHaveLength(0);
-      else values.add(text(value));
+      else values.add(decodeLatin1(value));
       expect(scanLength > 0).toBe(kind === OperationKind.scan);
     }
     expect(values.size).toBeGreaterThan(200);
@@ -165,7 +170,7 @@ describe("the workload", () => {
 
   test("is deterministic per seed and client, and clients share the hot keys", () => {
     const stream = (seed: number, client: number) =>
-      take(workload(seed).runClient(client, 2), 300).map(({ kind, keyNumber }) => [
+      takeClientOperations(workload(seed).runClient(client, 2), 300).map(({ kind, keyNumber }) => [
         kind,
         keyNumber,
       ]);
@@ -173,8 +178,10 @@ describe("the workload", () => {
     expect(stream(1, 0)).not.toEqual(stream(1, 1));
     const hottest = (client: number) => {
       const shared = workload().runClient(client, 2);
-      const ranges = take(shared, 2000).map(({ keyNumber }) => Math.floor(keyNumber / 300));
-      const counts = drawn(() => ranges.pop()!, 30, 2000);
+      const ranges = takeClientOperations(shared, 2000).map(({ keyNumber }) =>
+        Math.floor(keyNumber / 300),
+      );
+      const counts = countDraws(() => ranges.pop()!, 30, 2000);
       return counts.indexOf(Math.max(...counts));
     };
     expect(hottest(0)).toBe(hottest(1));

@@ -5,14 +5,17 @@
  * Cells with an expected count below 5 are pooled. Returns 0 if a cell of probability 0 has a
  * count.
  */
-export function chiSquareP(counts: readonly number[], law: readonly number[]): number {
+export function computeChiSquarePValue(
+  counts: readonly number[],
+  probabilities: readonly number[],
+): number {
   const total = counts.reduce((sum, count) => sum + count, 0);
   let statistic = 0;
   let cells = 0;
   let rareExpected = 0;
   let rareCount = 0;
-  for (let i = 0; i < Math.max(counts.length, law.length); i++) {
-    const expected = (law[i] ?? 0) * total;
+  for (let i = 0; i < Math.max(counts.length, probabilities.length); i++) {
+    const expected = (probabilities[i] ?? 0) * total;
     const count = counts[i] ?? 0;
     if (expected === 0 && count > 0) return 0;
     if (expected < 5) {
@@ -27,19 +30,19 @@ export function chiSquareP(counts: readonly number[], law: readonly number[]): n
     statistic += (rareCount - rareExpected) ** 2 / rareExpected;
     cells++;
   }
-  return upperTail(statistic, cells - 1);
+  return computeUpperTail(statistic, cells - 1);
 }
 
 /** Returns P(X > x) for a chi-square variable X, by the Wilson-Hilferty approximation. */
-function upperTail(x: number, degrees: number): number {
+function computeUpperTail(x: number, degrees: number): number {
   const variance = 2 / (9 * degrees);
   const z = (Math.cbrt(x / degrees) - (1 - variance)) / Math.sqrt(variance);
-  return normalUpperTail(z);
+  return computeNormalUpperTail(z);
 }
 
 /** Returns P(Z > z) for a standard normal Z: a series near 0, else a continued fraction. */
-function normalUpperTail(z: number): number {
-  if (z < 0) return 1 - normalUpperTail(-z);
+function computeNormalUpperTail(z: number): number {
+  if (z < 0) return 1 - computeNormalUpperTail(-z);
   if (z < 1.5) {
     let term = z;
     let sum = z;

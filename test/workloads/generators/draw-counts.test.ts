@@ -3,15 +3,15 @@
 
 import { describe, expect, test } from "vitest";
 import { countDraws, DISTRIBUTIONS } from "../../../workloads/generators/draw-counts.ts";
-import { chiSquareP } from "./chi-square.ts";
+import { computeChiSquarePValue } from "./chi-square.ts";
 import {
-  exponentialLaw,
-  hotspotLaw,
+  computeExponentialDistribution,
+  computeHotspotDistribution,
+  computeScrambledDistribution,
+  computeYcsbZipfianDistribution,
+  computeZipfDistribution,
   naiveZeta,
-  scrambledLaw,
-  ycsbZipfianLaw,
-  zipfLaw,
-} from "./laws.ts";
+} from "./exact-distributions.ts";
 
 const ITEMS = 1000;
 const DRAWS = 2_000_000;
@@ -25,25 +25,25 @@ function draw(distribution: string, seed: number, theta?: number): number[] {
   return countDraws(theta === undefined ? options : { ...options, theta });
 }
 
-function mean(counts: readonly number[]): number {
+function computeMean(counts: readonly number[]): number {
   return counts.reduce((sum, count, item) => sum + item * count, 0) / DRAWS;
 }
 
-const LAWS: Readonly<Record<string, () => number[]>> = {
+const EXACT_DISTRIBUTIONS: Readonly<Record<string, () => number[]>> = {
   uniform: () => new Array<number>(ITEMS).fill(1 / ITEMS),
-  zipfian: () => ycsbZipfianLaw(ITEMS, 0.99),
-  scrambled: () => scrambledLaw(ITEMS),
-  latest: () => [0, ...ycsbZipfianLaw(ITEMS - 1, 0.99).reverse()],
-  hotspot: () => hotspotLaw(ITEMS),
-  exponential: () => exponentialLaw(ITEMS),
+  zipfian: () => computeYcsbZipfianDistribution(ITEMS, 0.99),
+  scrambled: () => computeScrambledDistribution(ITEMS),
+  latest: () => [0, ...computeYcsbZipfianDistribution(ITEMS - 1, 0.99).reverse()],
+  hotspot: () => computeHotspotDistribution(ITEMS),
+  exponential: () => computeExponentialDistribution(ITEMS),
 };
 
 describe("generators follow their exact distributions", () => {
-  test.each(Object.keys(LAWS))("%s", (distribution) => {
-    const law = LAWS[distribution]!();
-    expect(law.reduce((sum, chance) => sum + chance, 0)).toBeCloseTo(1, 9);
+  test.each(Object.keys(EXACT_DISTRIBUTIONS))("%s", (distribution) => {
+    const probabilities = EXACT_DISTRIBUTIONS[distribution]!();
+    expect(probabilities.reduce((sum, probability) => sum + probability, 0)).toBeCloseTo(1, 9);
     for (const seed of SEEDS) {
-      const p = chiSquareP(draw(distribution, seed), law);
+      const p = computeChiSquarePValue(draw(distribution, seed), probabilities);
       expect(p, `${distribution}, seed ${seed}`).toBeGreaterThan(ALPHA);
     }
   });
@@ -55,50 +55,57 @@ describe("generators follow their exact distributions", () => {
   });
 
   test.each([0.5, 0.8, 0.999])("zipfian with theta %f", (theta) => {
-    const p = chiSquareP(draw("zipfian", 1, theta), ycsbZipfianLaw(ITEMS, theta));
+    const p = computeChiSquarePValue(
+      draw("zipfian", 1, theta),
+      computeYcsbZipfianDistribution(ITEMS, theta),
+    );
     expect(p).toBeGreaterThan(ALPHA);
   });
 
   test.each([1, 1.2, 2, 3.5])("theta %f, for which the exact Zipf generator is used", (theta) => {
-    const law = zipfLaw(ITEMS, theta);
-    expect(chiSquareP(draw("zipfian", 1, theta), law)).toBeGreaterThan(ALPHA);
-    const latest = [0, ...zipfLaw(ITEMS - 1, theta).reverse()];
-    expect(chiSquareP(draw("latest", 1, theta), latest)).toBeGreaterThan(ALPHA);
+    const probabilities = computeZipfDistribution(ITEMS, theta);
+    expect(computeChiSquarePValue(draw("zipfian", 1, theta), probabilities)).toBeGreaterThan(ALPHA);
+    const latest = [0, ...computeZipfDistribution(ITEMS - 1, theta).reverse()];
+    expect(computeChiSquarePValue(draw("latest", 1, theta), latest)).toBeGreaterThan(ALPHA);
   });
 });
 
 describe("the chi-square test detects wrong distributions", () => {
   test("YCSB's zipfian differs from exact Zipf: rank 2 is drawn 17 % too often", () => {
     const counts = draw("zipfian", 1);
-    expect(chiSquareP(counts, zipfLaw(ITEMS, 0.99))).toBeLessThan(1e-100);
-    const truth = zipfLaw(ITEMS, 0.99)[2]!;
+    expect(computeChiSquarePValue(counts, computeZipfDistribution(ITEMS, 0.99))).toBeLessThan(
+      1e-100,
+    );
+    const truth = computeZipfDistribution(ITEMS, 0.99)[2]!;
     expect(counts[2]! / DRAWS / truth).toBeGreaterThan(1.15);
     expect(counts[2]! / DRAWS / truth).toBeLessThan(1.19);
   });
 
   test("a uniform distribution differs from one whose halves are off by 2 %", () => {
     const tilted = Array.from({ length: ITEMS }, (_, i) => (i < ITEMS / 2 ? 1.02 : 0.98) / ITEMS);
-    expect(chiSquareP(draw("uniform", 1), tilted)).toBeLessThan(1e-6);
+    expect(computeChiSquarePValue(draw("uniform", 1), tilted)).toBeLessThan(1e-6);
   });
 
   test("a zipfian with theta 0.99 differs from one with theta 0.985", () => {
-    expect(chiSquareP(draw("zipfian", 1), ycsbZipfianLaw(ITEMS, 0.985))).toBeLessThan(1e-6);
+    expect(
+      computeChiSquarePValue(draw("zipfian", 1), computeYcsbZipfianDistribution(ITEMS, 0.985)),
+    ).toBeLessThan(1e-6);
   });
 });
 
 describe("generators match values published for YCSB", () => {
   test("zipfian: the first ranks and the mean", () => {
-    const law = ycsbZipfianLaw(ITEMS, 0.99);
+    const probabilities = computeYcsbZipfianDistribution(ITEMS, 0.99);
     const known = [0.129384, 0.065142, 0.05104, 0.036339, 0.028259, 0.023136, 0.019594, 0.016998];
-    known.forEach((chance, rank) => {
-      expect(law[rank]).toBeCloseTo(chance, 5);
+    known.forEach((probability, rank) => {
+      expect(probabilities[rank]).toBeCloseTo(probability, 5);
     });
-    expect(Math.abs(mean(draw("zipfian", 1)) - 131.771)).toBeLessThan(0.6);
+    expect(Math.abs(computeMean(draw("zipfian", 1)) - 131.771)).toBeLessThan(0.6);
   });
 
   test("latest, hotspot and exponential: means and tails", () => {
-    expect(Math.abs(mean(draw("latest", 1)) - 867.28)).toBeLessThan(0.6);
-    expect(Math.abs(mean(draw("hotspot", 1)) - 199.46)).toBeLessThan(0.8);
+    expect(Math.abs(computeMean(draw("latest", 1)) - 867.28)).toBeLessThan(0.6);
+    expect(Math.abs(computeMean(draw("hotspot", 1)) - 199.46)).toBeLessThan(0.8);
     const exponential = draw("exponential", 1);
     const beyond = exponential[ITEMS]! / DRAWS;
     expect(Math.abs(beyond - 0.0303)).toBeLessThan(0.0005);

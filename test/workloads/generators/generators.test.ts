@@ -17,12 +17,12 @@ import {
 } from "../../../workloads/generators/zipfian.ts";
 import { Random } from "../../../workloads/random.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { chiSquareP } from "./chi-square.ts";
-import { naiveZeta, zipfLaw } from "./laws.ts";
+import { computeChiSquarePValue } from "./chi-square.ts";
+import { computeZipfDistribution, naiveZeta } from "./exact-distributions.ts";
 
 const ALPHA = 1e-4;
 
-function countsOf(cells: number, draws: number, next: () => number): number[] {
+function countOutcomes(cells: number, draws: number, next: () => number): number[] {
   const counts = new Array<number>(cells).fill(0);
   for (let i = 0; i < draws; i++) {
     const cell = next();
@@ -55,15 +55,19 @@ describe("TrueZipf", () => {
     "follows the exact Zipf distribution with exponent %f",
     (theta) => {
       const zipf = new TrueZipf(new Random(3), 200, theta);
-      const counts = countsOf(200, 500_000, () => zipf.next());
-      expect(chiSquareP(counts, zipfLaw(200, theta))).toBeGreaterThan(ALPHA);
+      const counts = countOutcomes(200, 500_000, () => zipf.next());
+      expect(computeChiSquarePValue(counts, computeZipfDistribution(200, theta))).toBeGreaterThan(
+        ALPHA,
+      );
     },
   );
 
   test("adapts its distribution when the item count changes", () => {
     const zipf = new TrueZipf(new Random(4), 10, 1.1);
-    const counts = countsOf(300, 500_000, () => zipf.nextRank(300));
-    expect(chiSquareP(counts, zipfLaw(300, 1.1))).toBeGreaterThan(ALPHA);
+    const counts = countOutcomes(300, 500_000, () => zipf.nextRank(300));
+    expect(computeChiSquarePValue(counts, computeZipfDistribution(300, 1.1))).toBeGreaterThan(
+      ALPHA,
+    );
   });
 
   test("handles 2^50 items without precomputation, and stays in range", () => {
@@ -82,7 +86,7 @@ describe("TrueZipf", () => {
 describe("Scrambled", () => {
   test("has the same hottest items as YCSB, which uses 1001 items for 1000 records", () => {
     const scrambled = new Scrambled(new Random(6), 0, 1001, 0.99);
-    const counts = countsOf(1001, 1_000_000, () => scrambled.next());
+    const counts = countOutcomes(1001, 1_000_000, () => scrambled.next());
     const order = counts.map((_, item) => item).sort((a, b) => counts[b]! - counts[a]!);
     expect(order.slice(0, 8)).toEqual([144, 610, 213, 679, 10, 545, 942, 476]);
     // These frequencies were measured over ten million draws of YCSB's own generator.
@@ -97,7 +101,7 @@ describe("Scrambled", () => {
   test("supports other exponents, and is more skewed for a larger one", () => {
     const hottest = (theta: number) => {
       const scrambled = new Scrambled(new Random(7), 0, 100, theta);
-      return Math.max(...countsOf(100, 50_000, () => scrambled.next())) / 50_000;
+      return Math.max(...countOutcomes(100, 50_000, () => scrambled.next())) / 50_000;
     };
     expect(hottest(0.5)).toBeLessThan(hottest(0.99));
     expect(hottest(0.99)).toBeLessThan(hottest(1.3));
@@ -124,8 +128,8 @@ describe("Discrete", () => {
       { value: 2, weight: 1 },
     ];
     const discrete = new Discrete(new Random(9), entries);
-    const counts = countsOf(3, 400_000, () => discrete.next());
-    expect(chiSquareP(counts, [0.75, 0, 0.25])).toBeGreaterThan(ALPHA);
+    const counts = countOutcomes(3, 400_000, () => discrete.next());
+    expect(computeChiSquarePValue(counts, [0.75, 0, 0.25])).toBeGreaterThan(ALPHA);
     expect(() => new Discrete(new Random(1), [{ value: 0, weight: 0 }])).toThrow(RangeError);
   });
 });
@@ -138,13 +142,13 @@ describe("HistogramGenerator", () => {
     expect(table).toEqual({ blockSize: 10, counts: [2, 3, 5] });
     expect(parseHistogram(`${text.replaceAll("\n", "  \r\n")} \n\n`)).toEqual(table);
     const histogram = new HistogramGenerator(new Random(10), table);
-    const counts = countsOf(31, 400_000, () => histogram.next());
+    const counts = countOutcomes(31, 400_000, () => histogram.next());
     // Draws 0..2 select bucket 0 and draws 3..5 bucket 1. The remaining draws select the last
     // bucket, for which YCSB returns the same value as for bucket 1.
-    const law = new Array<number>(31).fill(0);
-    law[10] = 0.3;
-    law[20] = 0.3 + 0.4;
-    expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
+    const probabilities = new Array<number>(31).fill(0);
+    probabilities[10] = 0.3;
+    probabilities[20] = 0.3 + 0.4;
+    expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(ALPHA);
     expect(histogram.max).toBe(20);
   });
 
@@ -162,8 +166,8 @@ describe("HistogramGenerator", () => {
   test("fuzzed input is either rejected or yields lengths in range", () => {
     fuzz({
       samples: [Buffer.from(text)],
-      refusals: ["WORKLOAD_PROPERTY_VALUE"],
-      takes(input) {
+      rejectionCodes: ["WORKLOAD_PROPERTY_VALUE"],
+      accepts(input) {
         const histogram = new HistogramGenerator(
           new Random(1),
           parseHistogram(Buffer.from(input).toString()),
@@ -178,10 +182,10 @@ describe("HistogramGenerator", () => {
 describe("Permutation", () => {
   test.each([1, 2, 3, 4, 5, 16, 17, 1000, 4097])("is a bijection on %i items", (items) => {
     const permutation = new Permutation(items);
-    const places = new Set(Array.from({ length: items }, (_, i) => permutation.at(i)));
-    expect(places.size).toBe(items);
-    expect(Math.max(...places)).toBe(items - 1);
-    expect(Math.min(...places)).toBe(0);
+    const positions = new Set(Array.from({ length: items }, (_, i) => permutation.at(i)));
+    expect(positions.size).toBe(items);
+    expect(Math.max(...positions)).toBe(items - 1);
+    expect(Math.min(...positions)).toBe(0);
   });
 
   test("scatters consecutive indices over the range, even a large one", () => {
@@ -189,9 +193,9 @@ describe("Permutation", () => {
       const permutation = new Permutation(items);
       let sum = 0;
       for (let i = 0; i < 1000; i++) {
-        const place = permutation.at(i);
-        expect(place >= 0 && place < items).toBe(true);
-        sum += place / items;
+        const position = permutation.at(i);
+        expect(position >= 0 && position < items).toBe(true);
+        sum += position / items;
       }
       expect(Math.abs(sum / 1000 - 0.5)).toBeLessThan(0.05);
     }

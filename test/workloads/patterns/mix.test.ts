@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { OperationKind } from "../../../workloads/workload.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { take } from "../operation.ts";
-import { countsOf, named } from "./patterns.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { takeClientOperations } from "../operation.ts";
+import { countOccurrences, createTestWorkload } from "./patterns.ts";
 
 const CHURN = {
   readproportion: "80",
@@ -13,23 +13,26 @@ const CHURN = {
 };
 
 test("operations occur in the configured proportions", () => {
-  const operations = take(named("mix", { properties: CHURN }).runClient(0, 1), 8000);
-  const counts = countsOf(
+  const operations = takeClientOperations(
+    createTestWorkload("mix", { properties: CHURN }).runClient(0, 1),
+    8000,
+  );
+  const counts = countOccurrences(
     operations.map(({ kind }) => kind),
     6,
   ).filter((count) => count > 0);
-  expect(chiSquareP(counts, [0.8, 0.05, 0.05, 0.05, 0.05])).toBeGreaterThan(1e-3);
+  expect(computeChiSquarePValue(counts, [0.8, 0.05, 0.05, 0.05, 0.05])).toBeGreaterThan(1e-3);
   for (const { kind, scanLength } of operations) {
     expect(scanLength).toBe(kind === OperationKind.scan ? 50 : 0);
   }
 });
 
 test("inserts add new keys, deletes remove the oldest, and the rest use live keys", () => {
-  const workload = named("mix", { properties: CHURN });
+  const workload = createTestWorkload("mix", { properties: CHURN });
   const clients = [workload.runClient(0, 2), workload.runClient(1, 2)];
   let [oldest, next] = [0, 1000];
-  for (let turn = 0; turn < 20_000; turn++) {
-    const { kind, keyNumber } = take(clients[turn % 2]!, 1)[0]!;
+  for (let step = 0; step < 20_000; step++) {
+    const { kind, keyNumber } = takeClientOperations(clients[step % 2]!, 1)[0]!;
     if (kind === OperationKind.insert) expect(keyNumber).toBe(next++);
     else if (kind === OperationKind.delete) expect(keyNumber).toBe(oldest++);
     else expect(keyNumber >= oldest && keyNumber < next).toBe(true);
@@ -39,32 +42,42 @@ test("inserts add new keys, deletes remove the oldest, and the rest use live key
 
 test("a later run continues from the records that an earlier run left", () => {
   const properties = { insertproportion: "1", inserted: "70", deleted: "30" };
-  const operations = take(named("mix", { properties }).runClient(0, 1), 100);
+  const operations = takeClientOperations(
+    createTestWorkload("mix", { properties }).runClient(0, 1),
+    100,
+  );
   const inserts = operations.filter(({ kind }) => kind === OperationKind.insert);
   expect(inserts[0]!.keyNumber).toBe(1070);
 });
 
 test("skew 0 is uniform, and the latest distribution favours the newest record", () => {
   const reads = { readproportion: "1", updateproportion: "0" };
-  const drawn = (properties: Record<string, string>) => {
-    const workload = named("mix", { records: 10, properties: { ...reads, ...properties } });
-    return countsOf(
-      take(workload.runClient(0, 1), 5000).map(({ keyNumber }) => keyNumber),
+  const countKeyDraws = (properties: Record<string, string>) => {
+    const workload = createTestWorkload("mix", {
+      records: 10,
+      properties: { ...reads, ...properties },
+    });
+    return countOccurrences(
+      takeClientOperations(workload.runClient(0, 1), 5000).map(({ keyNumber }) => keyNumber),
       10,
     );
   };
-  const even = Array.from({ length: 10 }, () => 0.1);
-  expect(chiSquareP(drawn({ skew: "0" }), even)).toBeGreaterThan(1e-3);
-  const latest = drawn({ requestdistribution: "latest" });
+  const uniform = Array.from({ length: 10 }, () => 0.1);
+  expect(computeChiSquarePValue(countKeyDraws({ skew: "0" }), uniform)).toBeGreaterThan(1e-3);
+  const latest = countKeyDraws({ requestdistribution: "latest" });
   expect(latest[9]).toBe(Math.max(...latest));
-  expect(drawn({})[0]).toBeGreaterThan(1000);
+  expect(countKeyDraws({})[0]).toBeGreaterThan(1000);
 });
 
 test("inserted keys are unique and interleave with the loaded keys", () => {
   const properties = { insertproportion: "1", readproportion: "0", updateproportion: "0" };
-  const workload = named("mix", { properties });
-  const loaded = take(workload.loadClient(0, 1), 1000).map(({ key }) => Buffer.from(key));
-  const added = take(workload.runClient(0, 1), 1000).map(({ key }) => Buffer.from(key));
+  const workload = createTestWorkload("mix", { properties });
+  const loaded = takeClientOperations(workload.loadClient(0, 1), 1000).map(({ key }) =>
+    Buffer.from(key),
+  );
+  const added = takeClientOperations(workload.runClient(0, 1), 1000).map(({ key }) =>
+    Buffer.from(key),
+  );
   expect(new Set([...loaded, ...added].map((key) => key.toString("hex"))).size).toBe(2000);
   const sorted = loaded.toSorted(Buffer.compare);
   const middle = added.filter((key) => Buffer.compare(key, sorted[500]!) < 0).length;
@@ -74,7 +87,7 @@ test("inserted keys are unique and interleave with the loaded keys", () => {
 
 test("rejects proportions that are all 0", () => {
   const properties = { readproportion: "0", updateproportion: "0" };
-  expect(() => named("mix", { properties })).toThrow(
+  expect(() => createTestWorkload("mix", { properties })).toThrow(
     "at least one proportion must be greater than 0",
   );
 });

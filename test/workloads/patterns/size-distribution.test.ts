@@ -1,13 +1,15 @@
 import { describe, expect, test } from "vitest";
 import { createSizeTable, SIZE_COUNT } from "../../../workloads/patterns/size-distribution.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { take, text } from "../operation.ts";
-import { countsOf, named } from "./patterns.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { decodeLatin1, takeClientOperations } from "../operation.ts";
+import { countOccurrences, createTestWorkload } from "./patterns.ts";
 
-const sizes = (law: string, min = 0, max = 2 ** 30) => createSizeTable("valuesize", law, min, max);
+const listSizes = (distribution: string, min = 0, max = 2 ** 30) =>
+  createSizeTable("valuesize", distribution, min, max);
 
 /** Returns the u-quantile of the sizes. */
-const quantile = (law: string, u: number) => sizes(law)[Math.floor(u * SIZE_COUNT)]!;
+const quantile = (distribution: string, u: number) =>
+  listSizes(distribution)[Math.floor(u * SIZE_COUNT)]!;
 
 describe("size distributions", () => {
   test.each([
@@ -28,12 +30,12 @@ describe("size distributions", () => {
     ["histogram:10=1,500=2,90=1", 0.2, 10],
     ["histogram:10=1,500=2,90=1", 0.4, 90],
     ["histogram:10=1,500=2,90=1", 0.6, 500],
-  ])("%s: the %d quantile is about %d", (law, u, size) => {
-    expect(Math.abs(quantile(law, u) / size - 1)).toBeLessThan(0.02);
+  ])("%s: the %d quantile is about %d", (distribution, u, size) => {
+    expect(Math.abs(quantile(distribution, u) / size - 1)).toBeLessThan(0.02);
   });
 
   test("zipfian gives its smallest size the probability of YCSB's first rank", () => {
-    const counts = countsOf([...sizes("zipfian:50,149")]);
+    const counts = countOccurrences([...listSizes("zipfian:50,149")]);
     const zeta = Array.from({ length: 100 }, (_, i) => (i + 1) ** -0.99).reduce((a, b) => a + b);
     expect(counts[50]! / SIZE_COUNT).toBeCloseTo(1 / zeta, 3);
     expect(counts[51]! / SIZE_COUNT).toBeCloseTo(0.5 ** 0.99 / zeta, 3);
@@ -41,8 +43,8 @@ describe("size distributions", () => {
   });
 
   test("sizes are clamped to the given limits", () => {
-    const cut = sizes("uniform:0,100", 8, 50);
-    expect([cut[0], cut.at(-1)]).toEqual([8, 50]);
+    const clamped = listSizes("uniform:0,100", 8, 50);
+    expect([clamped[0], clamped.at(-1)]).toEqual([8, 50]);
   });
 });
 
@@ -54,32 +56,37 @@ test.each([
   ["zipfain:1,2", 'did you mean "zipfian"?'],
   ["histogram:10", "is not of the form histogram:BYTES=WEIGHT,..."],
   ["histogram:10=0", "is not of the form histogram:BYTES=WEIGHT,..."],
-])("rejects the size distribution %s", (law, message) => {
-  expect(() => sizes(law)).toThrow(message);
+])("rejects the size distribution %s", (distribution, message) => {
+  expect(() => listSizes(distribution)).toThrow(message);
 });
 
 describe("size distributions in a workload", () => {
   const properties = { valuesize: "histogram:0=1,20=1,300=2", keysize: "histogram:8=1,30=3" };
-  const workload = named("write-read", { properties, records: 4000 });
+  const workload = createTestWorkload("write-read", { properties, records: 4000 });
 
   test("value sizes follow the distribution", () => {
-    const written = take(workload.loadClient(0, 1), 4000).map(({ value }) => value.length);
-    const counts = countsOf(written, 301);
-    expect(chiSquareP([counts[0]!, counts[20]!, counts[300]!], [0.25, 0.25, 0.5])).toBeGreaterThan(
-      1e-3,
+    const written = takeClientOperations(workload.loadClient(0, 1), 4000).map(
+      ({ value }) => value.length,
     );
+    const counts = countOccurrences(written, 301);
+    expect(
+      computeChiSquarePValue([counts[0]!, counts[20]!, counts[300]!], [0.25, 0.25, 0.5]),
+    ).toBeGreaterThan(1e-3);
     expect(counts[0]! + counts[20]! + counts[300]!).toBe(4000);
     expect(workload.recordBytesMax).toBe(300);
   });
 
   test("key sizes follow the distribution, and a key has the same size for all clients", () => {
     const loaded = new Map(
-      take(workload.loadClient(0, 1), 4000).map(({ keyNumber, key }) => [keyNumber, text(key)]),
+      takeClientOperations(workload.loadClient(0, 1), 4000).map(({ keyNumber, key }) => [
+        keyNumber,
+        decodeLatin1(key),
+      ]),
     );
     const short = [...loaded.values()].filter((key) => key.length === 8).length;
-    expect(chiSquareP([short, 4000 - short], [0.25, 0.75])).toBeGreaterThan(1e-3);
-    for (const { keyNumber, key } of take(workload.runClient(1, 3), 1000)) {
-      expect(text(key)).toBe(loaded.get(keyNumber));
+    expect(computeChiSquarePValue([short, 4000 - short], [0.25, 0.75])).toBeGreaterThan(1e-3);
+    for (const { keyNumber, key } of takeClientOperations(workload.runClient(1, 3), 1000)) {
+      expect(decodeLatin1(key)).toBe(loaded.get(keyNumber));
     }
   });
 });

@@ -4,40 +4,53 @@ import { OperationTrace } from "../../../workloads/patterns/trace.ts";
 import { Random } from "../../../workloads/random.ts";
 import { OperationKind, type Workload } from "../../../workloads/workload.ts";
 import { fuzz } from "../../support/fuzz.ts";
-import { take, text } from "../operation.ts";
-import { named } from "./patterns.ts";
+import { decodeLatin1, takeClientOperations } from "../operation.ts";
+import { createTestWorkload } from "./patterns.ts";
 
 const LINES = [
   ...["get,apple,12", "set,pear,0", "add,plum,7", "GET,plum,", "scan,a,50"],
   ...["delete,apple,0", "read,fig,", "update,fig,300", "insert,apple,5"],
 ];
 
-const traced = (lines: readonly string[], end = "\n", more = {}): Workload =>
-  named("trace", {
+const createTraceWorkload = (lines: readonly string[], end = "\n", overrides = {}): Workload =>
+  createTestWorkload("trace", {
     operations: 0,
     trace: new OperationTrace(Buffer.from(lines.join(end))),
-    ...more,
+    ...overrides,
   });
 
 /** Returns a client's next operations, formatted as trace lines. */
-function asked(workload: Workload, count: number, client = 0, clients = 1): string[] {
-  return take(workload.runClient(client, clients), count).map((operation) => {
+function formatNextOperations(
+  workload: Workload,
+  count: number,
+  client = 0,
+  clients = 1,
+): string[] {
+  return takeClientOperations(workload.runClient(client, clients), count).map((operation) => {
     const { kind, key, value, scanLength } = operation;
     const name = ["get", "set", "add", "scan", "", "delete"][kind];
-    return `${name},${text(key)},${kind === OperationKind.scan ? scanLength : value.length}`;
+    return `${name},${decodeLatin1(key)},${kind === OperationKind.scan ? scanLength : value.length}`;
   });
 }
 
-const ANSWERS = [
+const EXPECTED_OPERATIONS = [
   ...["get,apple,0", "set,pear,0", "add,plum,7", "get,plum,0", "scan,a,50"],
   ...["delete,apple,0", "get,fig,0", "set,fig,300", "add,apple,5"],
 ];
 
 describe("a trace", () => {
   test("is replayed in order, and wraps around at its end", () => {
-    expect(asked(traced(LINES), 11)).toEqual([...ANSWERS, "get,apple,0", "set,pear,0"]);
-    expect(asked(traced(LINES, "\r\n"), 9)).toEqual(ANSWERS);
-    expect(asked(traced([...LINES, ""]), 9)).toEqual(ANSWERS);
+    expect(formatNextOperations(createTraceWorkload(LINES), 11)).toEqual([
+      ...EXPECTED_OPERATIONS,
+      "get,apple,0",
+      "set,pear,0",
+    ]);
+    expect(formatNextOperations(createTraceWorkload(LINES, "\r\n"), 9)).toEqual(
+      EXPECTED_OPERATIONS,
+    );
+    expect(formatNextOperations(createTraceWorkload([...LINES, ""]), 9)).toEqual(
+      EXPECTED_OPERATIONS,
+    );
   });
 
   test("may have a header with columns in any order, and may use put for set", () => {
@@ -48,7 +61,11 @@ describe("a trace", () => {
       "",
       "3;7.0;fig;set",
     ];
-    expect(asked(traced(lines), 3)).toEqual(["get,apple,0", "set,pear,5", "set,fig,7"]);
+    expect(formatNextOperations(createTraceWorkload(lines), 3)).toEqual([
+      "get,apple,0",
+      "set,pear,5",
+      "set,fig,7",
+    ]);
   });
 
   test.each([
@@ -62,32 +79,38 @@ describe("a trace", () => {
     ["cmd,key,value_len", "SET,pear,5"],
     ["request,key,bytes", "PUT,pear,5"],
   ])("may have the columns %s", (head, row) => {
-    expect(asked(traced([head, row]), 1)).toEqual(["set,pear,5"]);
+    expect(formatNextOperations(createTraceWorkload([head, row]), 1)).toEqual(["set,pear,5"]);
   });
 
   test("repeats an operation op_count times", () => {
     const lines = ["key,op,size,op_count,key_size", "fig,GET_LEASE,0,2,3", "pear,SET,5,1.0,4"];
-    const workload = traced(lines);
+    const workload = createTraceWorkload(lines);
     expect(workload.operationCount).toBe(3);
-    expect(asked(workload, 3)).toEqual(["get,fig,0", "get,fig,0", "set,pear,5"]);
+    expect(formatNextOperations(workload, 3)).toEqual(["get,fig,0", "get,fig,0", "set,pear,5"]);
     const none = [lines[0]!, "fig,GET,0,0,3"];
-    expect(() => traced(none)).toThrow('line 2: op_count must be a positive integer, got "0"');
+    expect(() => createTraceWorkload(none)).toThrow(
+      'line 2: op_count must be a positive integer, got "0"',
+    );
     const many = [lines[0]!, "fig,GET,0,20000001,3"];
-    expect(() => traced(many)).toThrow(
+    expect(() => createTraceWorkload(many)).toThrow(
       "line 2: the trace exceeds the limit of 20000000 operations",
     );
   });
 
   test("is distributed round-robin among the clients", () => {
-    const parts = [0, 1, 2].map((client) => asked(traced(LINES), 3, client, 3));
-    expect([0, 1, 2].flatMap((turn) => parts.map((part) => part[turn]))).toEqual(ANSWERS);
+    const parts = [0, 1, 2].map((client) =>
+      formatNextOperations(createTraceWorkload(LINES), 3, client, 3),
+    );
+    expect([0, 1, 2].flatMap((index) => parts.map((part) => part[index]))).toEqual(
+      EXPECTED_OPERATIONS,
+    );
   });
 
   test("preloads the keys that it expects to exist, with their first known size", () => {
-    const workload = traced(LINES, "\n", { valueBytes: 33, clients: 1 });
-    const loaded = take(workload.loadClient(0, 1), workload.recordCount);
+    const workload = createTraceWorkload(LINES, "\n", { valueBytes: 33, clients: 1 });
+    const loaded = takeClientOperations(workload.loadClient(0, 1), workload.recordCount);
     // "pear" and "plum" are written before they are read. Key "a" has no known size.
-    expect(loaded.map(({ key, value }) => `${text(key)} ${value.length}`)).toEqual([
+    expect(loaded.map(({ key, value }) => `${decodeLatin1(key)} ${value.length}`)).toEqual([
       ...["apple 12", "a 33", "fig 300"],
     ]);
     expect(workload.recordBytesMax).toBe(300);
@@ -96,32 +119,33 @@ describe("a trace", () => {
   });
 
   test("uses its own value sizes, and valueBytes only where a size is unknown", () => {
-    const more = { valueBytes: 1000 };
-    expect(traced(["set,a,10", "get,b,20"], "\n", more).recordBytesMax).toBe(20);
-    expect(traced(["set,a,10", "get,b,"], "\n", more).recordBytesMax).toBe(1000);
-    expect(traced(["add,a,10", "get,a,"], "\n", more).recordBytesMax).toBe(10);
+    const overrides = { valueBytes: 1000 };
+    expect(createTraceWorkload(["set,a,10", "get,b,20"], "\n", overrides).recordBytesMax).toBe(20);
+    expect(createTraceWorkload(["set,a,10", "get,b,"], "\n", overrides).recordBytesMax).toBe(1000);
+    expect(createTraceWorkload(["add,a,10", "get,a,"], "\n", overrides).recordBytesMax).toBe(10);
   });
 
   test("caps the operation count at its own length", () => {
-    expect(traced(LINES).operationCount).toBe(9);
-    expect(traced(LINES, "\n", { operations: 4 }).operationCount).toBe(4);
-    expect(traced(LINES, "\n", { operations: 1000 }).operationCount).toBe(9);
+    expect(createTraceWorkload(LINES).operationCount).toBe(9);
+    expect(createTraceWorkload(LINES, "\n", { operations: 4 }).operationCount).toBe(4);
+    expect(createTraceWorkload(LINES, "\n", { operations: 1000 }).operationCount).toBe(9);
   });
 
   test("writes different values even if their size is the same", () => {
-    const written = take(traced(["set,a,40"]).runClient(0, 1), 1000).map(({ value }) =>
-      text(value),
-    );
+    const written = takeClientOperations(
+      createTraceWorkload(["set,a,40"]).runClient(0, 1),
+      1000,
+    ).map(({ value }) => decodeLatin1(value));
     expect(new Set(written).size).toBeGreaterThan(990);
   });
 });
 
-/** Loads a Map, replays the trace on it `laps` times, and returns the result of each get. */
-function replay(workload: Workload, laps = 1): (number | "miss")[] {
+/** Loads a Map, replays the trace on it `passes` times, and returns the result of each get. */
+function replay(workload: Workload, passes = 1): (number | "miss")[] {
   const store = new Map<string, number>();
   const operations = [
-    ...take(workload.loadClient(0, 1), workload.recordCount),
-    ...take(workload.runClient(0, 1), laps * workload.operationCount),
+    ...takeClientOperations(workload.loadClient(0, 1), workload.recordCount),
+    ...takeClientOperations(workload.runClient(0, 1), passes * workload.operationCount),
   ];
   return operations.flatMap(({ kind, key, value }) => {
     const name = Buffer.from(key).toString("hex");
@@ -141,7 +165,7 @@ describe("a cache trace", () => {
     ["an empty value", ["set,a,0", "get,a,0", "delete,a,0", "get,a,0"], [0, "miss"]],
     ["a hit of unknown size", ["get,a,", "get,b,0"], [33, "miss"]],
   ])("reproduces its hits and misses in every pass: %s", (_, lines, results) => {
-    const workload = traced(lines, "\n", { valueBytes: 33, clients: 1 });
+    const workload = createTraceWorkload(lines, "\n", { valueBytes: 33, clients: 1 });
     expect(replay(workload, 2)).toEqual([...results, ...results]);
   });
 
@@ -156,25 +180,30 @@ describe("a cache trace", () => {
 
   test("does not load keys that are only written, deleted or missed", () => {
     const lines = ["set,a,5", "replace,b,5", "delete,c,0", "del,d,", "get,e,0", "set,e,5"];
-    for (const clients of [1, 4]) expect(traced(lines, "\n", { clients }).recordCount).toBe(0);
-    expect(traced(["delete,c,5"]).recordCount).toBe(1);
+    for (const clients of [1, 4])
+      expect(createTraceWorkload(lines, "\n", { clients }).recordCount).toBe(0);
+    expect(createTraceWorkload(["delete,c,5"]).recordCount).toBe(1);
   });
 
   test("preloads a key that is set and then read only if clients may reorder the two", () => {
     const lines = ["set,a,5", "get,a,5", "set,b,5", "get,b,0"];
-    expect([1, 2].map((clients) => traced(lines, "\n", { clients }).recordCount)).toEqual([0, 1]);
+    expect(
+      [1, 2].map((clients) => createTraceWorkload(lines, "\n", { clients }).recordCount),
+    ).toEqual([0, 1]);
   });
 
   test("pads keys to key_size, and keeps them distinct", () => {
     const rows = ["1,SET,5,8", "10,SET,6,8", "1,GET,5,", "10,GET,6,8", "long,GET,7,2", "1,GET,0,8"];
-    const workload = traced(["key,op,size,key_size", ...rows]);
-    const lengths = take(workload.runClient(0, 1), 6).map(({ key }) => key.length);
+    const workload = createTraceWorkload(["key,op,size,key_size", ...rows]);
+    const lengths = takeClientOperations(workload.runClient(0, 1), 6).map(({ key }) => key.length);
     expect(lengths).toEqual([8, 8, 8, 8, 4, 8]);
     expect(replay(workload)).toEqual([5, 6, 7, "miss"]);
-    expect(() => traced(["key,op,size,key_size", "1,GET,5,x"])).toThrow(
+    expect(() => createTraceWorkload(["key,op,size,key_size", "1,GET,5,x"])).toThrow(
       'line 2: key_size must be a number of bytes, got "x"',
     );
-    expect(() => traced(["key,op,size,key_size", "1,GET,5,70000"])).toThrow("got 70000");
+    expect(() => createTraceWorkload(["key,op,size,key_size", "1,GET,5,70000"])).toThrow(
+      "got 70000",
+    );
   });
 
   test.each([
@@ -190,14 +219,14 @@ describe("a cache trace", () => {
     ["Twitter's columns", ["0,pear,4,5,17,get,0"], ["timestamp", "client_id", "ttl"]],
   ])("may have %s, and lists the ignored columns", (_, lines, ignored) => {
     expect(new OperationTrace(Buffer.from(lines.join("\n"))).ignoredColumns).toEqual(ignored);
-    expect(replay(traced(lines))).toEqual([5]);
+    expect(replay(createTraceWorkload(lines))).toEqual([5]);
   });
 
   test.each(["OK\n", "", "+OK\r\n+"])(
     "in Redis MONITOR format is rejected with a specific message: %j",
     (start) => {
       const line = '1712345678.000042 [3 unix:/run/redis.sock] "get" "a,b"';
-      expect(() => traced([start + line])).toThrow("the output of Redis MONITOR");
+      expect(() => createTraceWorkload([start + line])).toThrow("the output of Redis MONITOR");
     },
   );
 });
@@ -214,17 +243,19 @@ describe("an invalid trace is rejected, with the line number if there is one", (
     ["scan,a,0", 'line 3: expected a record count of at least 1, got "0"'],
     ["get,,1", "line 3: a key must be 1 to 65534 bytes long, got 0"],
   ])("%s", (line, message) => {
-    expect(() => traced(["get,a,1", "get,b,1", line, "get,c,1"])).toThrow(message);
+    expect(() => createTraceWorkload(["get,a,1", "get,b,1", line, "get,c,1"])).toThrow(message);
   });
 
   test("a header without one of the columns", () => {
     const lines = ["time,method,key", "1,get,a"];
-    expect(() => traced(lines)).toThrow("line 1: column size is missing from the header");
+    expect(() => createTraceWorkload(lines)).toThrow(
+      "line 1: column size is missing from the header",
+    );
   });
 
   test("an empty file, or no file at all", () => {
-    expect(() => traced([])).toThrow("trace: the file contains no operations");
-    expect(() => named("trace")).toThrow("trace: no trace file was specified");
+    expect(() => createTraceWorkload([])).toThrow("trace: the file contains no operations");
+    expect(() => createTestWorkload("trace")).toThrow("trace: no trace file was specified");
   });
 });
 
@@ -232,11 +263,11 @@ test("fuzzed input is either rejected or yields a replayable trace", () => {
   const table = "time;size;key;operation\n1;0.0;apple;get\n2;5;pear;PUT\n\n3;7;fig;scan\n";
   fuzz({
     samples: [Buffer.from(LINES.join("\n")), Buffer.from(table)],
-    refusals: ["WORKLOAD_VALUE"],
-    takes(input) {
+    rejectionCodes: ["WORKLOAD_VALUE"],
+    accepts(input) {
       const trace = new OperationTrace(input);
       const { kinds, keys, amounts, sizes, firstSizes, loaded, table } = trace;
-      const isSize = (place: number | undefined) => sizes[place!] !== undefined;
+      const isSize = (index: number | undefined) => sizes[index!] !== undefined;
       kinds.forEach((kind, i) => {
         assert(keys[i]! < table.count, `key ${keys[i]}`);
         assert(kind === OperationKind.scan ? amounts[i]! > 0 : isSize(amounts[i]), `line ${i}`);
@@ -250,7 +281,7 @@ test("fuzzed input is either rejected or yields a replayable trace", () => {
 
 const SEED = 5;
 // The nightly run uses more keys than a JavaScript Map can hold.
-const AMOUNT = process.env.RINGBENCH_NIGHTLY === "1" ? 2 ** 24 + 1 : 100_000;
+const KEY_COUNT = process.env.RINGBENCH_NIGHTLY === "1" ? 2 ** 24 + 1 : 100_000;
 
 test("the key table numbers keys in order of first use, and returns their bytes", () => {
   const random = new Random(SEED);
@@ -269,11 +300,11 @@ test("the key table numbers keys in order of first use, and returns their bytes"
   }
 });
 
-test(`the key table holds ${AMOUNT} keys`, () => {
+test(`the key table holds ${KEY_COUNT} keys`, () => {
   const { table } = new OperationTrace(Buffer.from("get,key0,1\n"));
-  for (let i = 0; i < AMOUNT; i++) table.intern(`key${i}`);
-  expect(table.count).toBe(AMOUNT);
-  expect([0, AMOUNT >> 1, AMOUNT - 1].map((i) => table.intern(`key${i}`))).toEqual([
-    ...[0, AMOUNT >> 1, AMOUNT - 1],
+  for (let i = 0; i < KEY_COUNT; i++) table.intern(`key${i}`);
+  expect(table.count).toBe(KEY_COUNT);
+  expect([0, KEY_COUNT >> 1, KEY_COUNT - 1].map((i) => table.intern(`key${i}`))).toEqual([
+    ...[0, KEY_COUNT >> 1, KEY_COUNT - 1],
   ]);
 });

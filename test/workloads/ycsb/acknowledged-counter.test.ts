@@ -33,9 +33,9 @@ describe("AcknowledgedCounter", () => {
       pending.push(value);
       outstanding.add(value);
       if (pending.length < 1000) continue;
-      const place = random.nextBelow(pending.length);
-      const acknowledged = pending[place]!;
-      pending[place] = pending.at(-1)!;
+      const index = random.nextBelow(pending.length);
+      const acknowledged = pending[index]!;
+      pending[index] = pending.at(-1)!;
       pending.pop();
       outstanding.delete(acknowledged);
       counter.acknowledge(acknowledged);

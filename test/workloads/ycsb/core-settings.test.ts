@@ -5,7 +5,7 @@ import { PROPERTY_TABLE, type PropertyName } from "../../../workloads/ycsb/prope
 
 const BASE = ["recordcount=1000"];
 
-function failure(...overrides: string[]): WorkloadError {
+function catchResolveError(...overrides: string[]): WorkloadError {
   try {
     resolveProperties([], [...BASE, ...overrides]);
   } catch (error) {
@@ -70,7 +70,7 @@ describe("effective property values", () => {
       const spec = PROPERTY_TABLE[name];
       if (spec.default !== undefined) resolveProperties([], [...BASE, `${name}=${spec.default}`]);
       if (spec.refused === undefined) continue;
-      const error = failure(`${name}=other`);
+      const error = catchResolveError(`${name}=other`);
       expect(error.code).toBe("WORKLOAD_PROPERTY_REFUSED");
       expect(error.property).toBe(name);
       expect(error.message).toContain(name);
@@ -123,23 +123,23 @@ describe("effective property values", () => {
   });
 
   test("come with warnings about YCSB's surprising behaviours", () => {
-    const warned = (...overrides: string[]) =>
+    const getWarnings = (...overrides: string[]) =>
       resolveProperties([], [...BASE, ...overrides]).warnings.join("\n");
-    expect(warned("readproportion=1")).toContain("updateproportion is not set");
-    expect(warned("readproportion=1", "updateproportion=0")).toBe("");
-    expect(warned("insertorder=random")).toContain("treating it as ordered");
+    expect(getWarnings("readproportion=1")).toContain("updateproportion is not set");
+    expect(getWarnings("readproportion=1", "updateproportion=0")).toBe("");
+    expect(getWarnings("insertorder=random")).toContain("treating it as ordered");
     const zipf = ["requestdistribution=zipfian", "ringbench.zipfian.theta=1.2"];
-    expect(warned(...zipf)).toContain("exact Zipf");
+    expect(getWarnings(...zipf)).toContain("exact Zipf");
   });
 });
 
 describe("invalid properties are rejected", () => {
   test("an unknown name, with a suggestion", () => {
-    const error = failure("recrodcount=5");
+    const error = catchResolveError("recrodcount=5");
     expect(error.code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
     expect(error.message).toBe('unknown property "recrodcount"; did you mean "recordcount"?');
-    expect(failure("ringbench.sed=5").message).toContain('"ringbench.seed"');
-    expect(failure("toString=1").code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
+    expect(catchResolveError("ringbench.sed=5").message).toContain('"ringbench.seed"');
+    expect(catchResolveError("toString=1").code).toBe("WORKLOAD_PROPERTY_UNKNOWN");
   });
 
   test.each([
@@ -174,7 +174,7 @@ describe("invalid properties are rejected", () => {
     ["ringbench.zipfian.theta", "0"],
     ["ringbench.compressionratio", "1.1"],
   ])("%s=%s", (name, value) => {
-    const error = failure("requestdistribution=zipfian", `${name}=${value}`);
+    const error = catchResolveError("requestdistribution=zipfian", `${name}=${value}`);
     expect(error.code).toBe("WORKLOAD_PROPERTY_VALUE");
     expect(error.property).toBe(name);
     expect(error.message).toContain(name);
@@ -193,7 +193,7 @@ describe("invalid properties are rejected", () => {
     [["ringbench.zipfian.theta=0.5"], "ringbench.zipfian.theta"],
     [["fieldlength=2000000000"], "fieldlength"],
   ])("the invalid combination %j", (overrides, property) => {
-    const error = failure(...overrides);
+    const error = catchResolveError(...overrides);
     expect(error.code).toBe("WORKLOAD_PROPERTY_VALUE");
     expect(error.property).toBe(property);
   });

@@ -3,16 +3,21 @@
 import { describe, expect, test } from "vitest";
 import { OperationKind } from "../../../workloads/workload.ts";
 import type { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { exponentialLaw, hotspotLaw, ycsbZipfianLaw, zipfLaw } from "../generators/laws.ts";
-import { operation, take } from "../operation.ts";
-import { core, preset } from "./core.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import {
+  computeExponentialDistribution,
+  computeHotspotDistribution,
+  computeYcsbZipfianDistribution,
+  computeZipfDistribution,
+} from "../generators/exact-distributions.ts";
+import { createBlankOperation, takeClientOperations } from "../operation.ts";
+import { createPresetWorkload, createTestCoreWorkload } from "./core.ts";
 
 const ALPHA = 1e-4;
 
-function keyCounts(workload: CoreWorkload, draws: number, cells: number): number[] {
+function countKeys(workload: CoreWorkload, draws: number, cells: number): number[] {
   const client = workload.runClient(0, 1);
-  const filled = operation();
+  const filled = createBlankOperation();
   const counts = new Array<number>(cells).fill(0);
   for (let i = 0; i < draws; i++) {
     client.next(filled);
@@ -26,8 +31,8 @@ describe("request distributions", () => {
   const N = 1000;
 
   test("zipfian scrambles over N + 1 keys as YCSB does, but never requests key N", () => {
-    const workload = core(...READS, "requestdistribution=zipfian");
-    const counts = keyCounts(workload, 300_000, N + 1);
+    const workload = createTestCoreWorkload(...READS, "requestdistribution=zipfian");
+    const counts = countKeys(workload, 300_000, N + 1);
     expect(counts[N]).toBe(0);
     const order = counts.map((_, key) => key).sort((a, b) => counts[b]! - counts[a]!);
     expect(order.slice(0, 4)).toEqual([144, 610, 213, 679]);
@@ -36,9 +41,9 @@ describe("request distributions", () => {
 
   test("zipfian keeps its hottest key while inserts grow the range", () => {
     const mix = ["readproportion=0.5", "updateproportion=0", "insertproportion=0.5"];
-    const workload = core(...mix, "requestdistribution=zipfian");
+    const workload = createTestCoreWorkload(...mix, "requestdistribution=zipfian");
     const client = workload.runClient(0, 1);
-    const filled = operation();
+    const filled = createBlankOperation();
     const halves = [new Map<number, number>(), new Map<number, number>()];
     for (let i = 0; i < 40_000; i++) {
       client.next(filled);
@@ -54,38 +59,61 @@ describe("request distributions", () => {
   });
 
   test("uniform, hotspot and sequential follow their distributions", () => {
-    const uniform = keyCounts(core(...READS, "requestdistribution=uniform"), 200_000, N);
-    expect(chiSquareP(uniform, new Array(N).fill(1 / N))).toBeGreaterThan(ALPHA);
-    const hotspot = keyCounts(core(...READS, "requestdistribution=hotspot"), 200_000, N);
-    expect(chiSquareP(hotspot, hotspotLaw(N))).toBeGreaterThan(ALPHA);
-    const workload = core(...READS, "requestdistribution=sequential", "insertstart=990");
+    const uniform = countKeys(
+      createTestCoreWorkload(...READS, "requestdistribution=uniform"),
+      200_000,
+      N,
+    );
+    expect(computeChiSquarePValue(uniform, new Array(N).fill(1 / N))).toBeGreaterThan(ALPHA);
+    const hotspot = countKeys(
+      createTestCoreWorkload(...READS, "requestdistribution=hotspot"),
+      200_000,
+      N,
+    );
+    expect(computeChiSquarePValue(hotspot, computeHotspotDistribution(N))).toBeGreaterThan(ALPHA);
+    const workload = createTestCoreWorkload(
+      ...READS,
+      "requestdistribution=sequential",
+      "insertstart=990",
+    );
     const [a, b] = [workload.runClient(0, 2), workload.runClient(1, 2)];
-    const keys = Array.from({ length: 12 }, (_, i) => take(i % 2 === 0 ? a : b, 1)[0]!.keyNumber);
+    const keys = Array.from(
+      { length: 12 },
+      (_, i) => takeClientOperations(i % 2 === 0 ? a : b, 1)[0]!.keyNumber,
+    );
     expect(keys).toEqual([990, 991, 992, 993, 994, 995, 996, 997, 998, 999, 990, 991]);
   });
 
   test("exponential counts back from the last key, and redraws negative keys", () => {
-    const counts = keyCounts(core(...READS, "requestdistribution=exponential"), 300_000, N);
-    const law = exponentialLaw(N).slice(0, N).reverse();
-    const inside = law.reduce((sum, chance) => sum + chance, 0);
-    expect(inside).toBeCloseTo(0.9697, 4);
+    const counts = countKeys(
+      createTestCoreWorkload(...READS, "requestdistribution=exponential"),
+      300_000,
+      N,
+    );
+    const probabilities = computeExponentialDistribution(N).slice(0, N).reverse();
+    const massInRange = probabilities.reduce((sum, probability) => sum + probability, 0);
+    expect(massInRange).toBeCloseTo(0.9697, 4);
     expect(counts[0]).toBeGreaterThan(0);
     expect(
-      chiSquareP(
+      computeChiSquarePValue(
         counts,
-        law.map((chance) => chance / inside),
+        probabilities.map((probability) => probability / massInRange),
       ),
     ).toBeGreaterThan(ALPHA);
   });
 
   test("latest favours the newest acknowledged insert, and reads no pending one", () => {
-    const counts = keyCounts(core(...READS, "requestdistribution=latest"), 300_000, N);
-    const law = [0, ...ycsbZipfianLaw(N - 1, 0.99).reverse()];
-    expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
+    const counts = countKeys(
+      createTestCoreWorkload(...READS, "requestdistribution=latest"),
+      300_000,
+      N,
+    );
+    const probabilities = [0, ...computeYcsbZipfianDistribution(N - 1, 0.99).reverse()];
+    expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(ALPHA);
 
-    const workload = preset("workloadd", "ringbench.seed=1");
+    const workload = createPresetWorkload("workloadd", "ringbench.seed=1");
     const client = workload.runClient(0, 1);
-    const filled = operation();
+    const filled = createBlankOperation();
     const unacknowledged = new Set<number>();
     let newest = N - 1;
     let readsOfNewest = 0;
@@ -109,24 +137,28 @@ describe("request distributions", () => {
   test("truezipf follows the exact Zipf distribution over the existing keys", () => {
     for (const theta of [0.99, 1.3]) {
       const settings = ["requestdistribution=zipfian", "ringbench.truezipf=true"];
-      const workload = core(...READS, ...settings, `ringbench.zipfian.theta=${theta}`);
-      const counts = keyCounts(workload, 300_000, N);
+      const workload = createTestCoreWorkload(
+        ...READS,
+        ...settings,
+        `ringbench.zipfian.theta=${theta}`,
+      );
+      const counts = countKeys(workload, 300_000, N);
       expect(counts).toHaveLength(N);
-      const places = counts.map((_, key) => key).sort((a, b) => counts[b]! - counts[a]!);
-      expect(places.slice(0, 5)).not.toEqual([0, 1, 2, 3, 4]);
-      const byRank = places.slice(0, 20).map((key) => counts[key]!);
-      const law = zipfLaw(N, theta);
+      const keysByCount = counts.map((_, key) => key).sort((a, b) => counts[b]! - counts[a]!);
+      expect(keysByCount.slice(0, 5)).not.toEqual([0, 1, 2, 3, 4]);
+      const byRank = keysByCount.slice(0, 20).map((key) => counts[key]!);
+      const probabilities = computeZipfDistribution(N, theta);
       byRank.forEach((count, rank) => {
-        expect(count / 300_000 / law[rank]!).toBeGreaterThan(0.93);
-        expect(count / 300_000 / law[rank]!).toBeLessThan(1.07);
+        expect(count / 300_000 / probabilities[rank]!).toBeGreaterThan(0.93);
+        expect(count / 300_000 / probabilities[rank]!).toBeLessThan(1.07);
       });
     }
   });
 
   test("latest uses the exact Zipf distribution if theta is at least 1", () => {
     const settings = ["requestdistribution=latest", "ringbench.zipfian.theta=1.5"];
-    const counts = keyCounts(core(...READS, ...settings), 200_000, N);
-    const law = [0, ...zipfLaw(N - 1, 1.5).reverse()];
-    expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
+    const counts = countKeys(createTestCoreWorkload(...READS, ...settings), 200_000, N);
+    const probabilities = [0, ...computeZipfDistribution(N - 1, 1.5).reverse()];
+    expect(computeChiSquarePValue(counts, probabilities)).toBeGreaterThan(ALPHA);
   });
 });

@@ -3,14 +3,14 @@ import { type Operation, OperationKind } from "../../../workloads/workload.ts";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { findPreset, PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
-import { chiSquareP } from "../generators/chi-square.ts";
-import { ycsbZipfianLaw } from "../generators/laws.ts";
-import { take, text } from "../operation.ts";
-import { core, preset } from "./core.ts";
+import { computeChiSquarePValue } from "../generators/chi-square.ts";
+import { computeYcsbZipfianDistribution } from "../generators/exact-distributions.ts";
+import { decodeLatin1, takeClientOperations } from "../operation.ts";
+import { createPresetWorkload, createTestCoreWorkload } from "./core.ts";
 
 const ALPHA = 1e-4;
 
-function kindCounts(operations: readonly Operation[]): number[] {
+function countKinds(operations: readonly Operation[]): number[] {
   const counts = [0, 0, 0, 0, 0, 0];
   for (const { kind } of operations) counts[kind] = counts[kind]! + 1;
   return counts;
@@ -19,16 +19,20 @@ function kindCounts(operations: readonly Operation[]): number[] {
 describe("the operation mix", () => {
   test("includes all five operation kinds if their weights are equal", () => {
     const kinds = ["read", "update", "insert", "scan", "readmodifywrite"];
-    const workload = core(...kinds.map((kind) => `${kind}proportion=0.20`));
-    const counts = kindCounts(take(workload.runClient(0, 1), 100));
+    const workload = createTestCoreWorkload(...kinds.map((kind) => `${kind}proportion=0.20`));
+    const counts = countKinds(takeClientOperations(workload.runClient(0, 1), 100));
     for (const kind of [0, 1, 2, 3, 4]) expect(counts[kind]).toBeGreaterThan(1);
     expect(counts[OperationKind.delete]).toBe(0);
   });
 
   test("treats proportions as weights, which need not sum to 1", () => {
-    const workload = core("readproportion=3", "updateproportion=0", "scanproportion=1");
-    const counts = kindCounts(take(workload.runClient(0, 1), 40_000));
-    expect(chiSquareP(counts, [0.75, 0, 0, 0.25, 0, 0])).toBeGreaterThan(ALPHA);
+    const workload = createTestCoreWorkload(
+      "readproportion=3",
+      "updateproportion=0",
+      "scanproportion=1",
+    );
+    const counts = countKinds(takeClientOperations(workload.runClient(0, 1), 40_000));
+    expect(computeChiSquarePValue(counts, [0.75, 0, 0, 0.25, 0, 0])).toBeGreaterThan(ALPHA);
   });
 
   test.each<[string, readonly number[]]>([
@@ -38,10 +42,12 @@ describe("the operation mix", () => {
     ["workloadd", [0.95, 0, 0.05, 0, 0, 0]],
     ["workloade", [0, 0, 0.05, 0.95, 0, 0]],
     ["workloadf", [0.5, 0, 0, 0, 0.5, 0]],
-  ])("of %s matches YCSB's proportions", (name, law) => {
-    const counts = kindCounts(take(preset(name).runClient(0, 1), 20_000));
+  ])("of %s matches YCSB's proportions", (name, proportions) => {
+    const counts = countKinds(
+      takeClientOperations(createPresetWorkload(name).runClient(0, 1), 20_000),
+    );
     if (name === "workloadc") expect(counts[OperationKind.read]).toBe(20_000);
-    else expect(chiSquareP(counts, law)).toBeGreaterThan(ALPHA);
+    else expect(computeChiSquarePValue(counts, proportions)).toBeGreaterThan(ALPHA);
   });
 
   test("is fully specified by each preset, without YCSB's defaults", () => {
@@ -55,17 +61,21 @@ describe("the operation mix", () => {
 
 describe("the load phase", () => {
   test.each([1, 2, 3, 7, 64, 2000])("%i clients insert every key exactly once", (clients) => {
-    const workload = core("insertstart=100", "insertcount=500", "insertorder=ordered");
+    const workload = createTestCoreWorkload(
+      "insertstart=100",
+      "insertcount=500",
+      "insertorder=ordered",
+    );
     const seen = new Map<number, string>();
     for (let index = 0; index < clients; index++) {
       const count = workload.loadCount(index, clients);
       expect(count).toBe(Math.floor(500 / clients) + (index < 500 % clients ? 1 : 0));
-      for (const insert of take(workload.loadClient(index, clients), count)) {
+      for (const insert of takeClientOperations(workload.loadClient(index, clients), count)) {
         expect(insert.kind).toBe(OperationKind.insert);
         expect(insert.field).toBe(-1);
         expect(insert.value.length).toBe(1000);
         expect(seen.has(insert.keyNumber)).toBe(false);
-        seen.set(insert.keyNumber, text(insert.key));
+        seen.set(insert.keyNumber, decodeLatin1(insert.key));
       }
     }
     expect(workload.recordCount).toBe(500);
@@ -77,22 +87,28 @@ describe("the load phase", () => {
 describe("the contents of operations", () => {
   test("reads and updates cover one field or all fields, as configured", () => {
     const [read, update] = ["readproportion=1", "updateproportion=0"];
-    const one = take(core(read!, update!, "readallfields=false").runClient(0, 1), 20_000);
+    const one = takeClientOperations(
+      createTestCoreWorkload(read!, update!, "readallfields=false").runClient(0, 1),
+      20_000,
+    );
     const fields = new Array<number>(10).fill(0);
     for (const { field } of one) fields[field] = fields[field]! + 1;
-    expect(chiSquareP(fields, new Array(10).fill(0.1))).toBeGreaterThan(ALPHA);
+    expect(computeChiSquarePValue(fields, new Array(10).fill(0.1))).toBeGreaterThan(ALPHA);
     expect(one.every(({ value }) => value.length === 0)).toBe(true);
-    const all = take(core(read!, update!).runClient(0, 1), 10);
+    const all = takeClientOperations(createTestCoreWorkload(read!, update!).runClient(0, 1), 10);
     expect(all.every(({ field }) => field === -1)).toBe(true);
 
     const updates = ["readproportion=0", "updateproportion=1"];
-    for (const { field, value } of take(core(...updates).runClient(0, 1), 50)) {
+    for (const { field, value } of takeClientOperations(
+      createTestCoreWorkload(...updates).runClient(0, 1),
+      50,
+    )) {
       expect(field >= 0 && field < 10).toBe(true);
       expect(value.length).toBe(100);
     }
-    for (const whole of ["writeallfields=true", "fieldcount=1"]) {
-      const workload = core(...updates, whole);
-      for (const { field, value } of take(workload.runClient(0, 1), 50)) {
+    for (const fullRecordSetting of ["writeallfields=true", "fieldcount=1"]) {
+      const workload = createTestCoreWorkload(...updates, fullRecordSetting);
+      for (const { field, value } of takeClientOperations(workload.runClient(0, 1), 50)) {
         expect(field).toBe(-1);
         expect(value.length).toBe(workload.fieldCount * 100);
       }
@@ -104,24 +120,30 @@ describe("the contents of operations", () => {
     const range = ["minscanlength=3", "maxscanlength=12"];
     const lengths = (...others: string[]) => {
       const counts = new Array<number>(13).fill(0);
-      for (const { scanLength } of take(
-        core(...scans, ...range, ...others).runClient(0, 1),
+      for (const { scanLength } of takeClientOperations(
+        createTestCoreWorkload(...scans, ...range, ...others).runClient(0, 1),
         20_000,
       ))
         counts[scanLength] = counts[scanLength]! + 1;
       return counts;
     };
-    const even = Array.from({ length: 13 }, (_, i) => (i < 3 ? 0 : 0.1));
-    expect(chiSquareP(lengths(), even)).toBeGreaterThan(ALPHA);
-    const skewed = [0, 0, 0, ...ycsbZipfianLaw(10, 0.99)];
-    expect(chiSquareP(lengths("scanlengthdistribution=zipfian"), skewed)).toBeGreaterThan(ALPHA);
+    const uniform = Array.from({ length: 13 }, (_, i) => (i < 3 ? 0 : 0.1));
+    expect(computeChiSquarePValue(lengths(), uniform)).toBeGreaterThan(ALPHA);
+    const skewed = [0, 0, 0, ...computeYcsbZipfianDistribution(10, 0.99)];
+    expect(
+      computeChiSquarePValue(lengths("scanlengthdistribution=zipfian"), skewed),
+    ).toBeGreaterThan(ALPHA);
   });
 
   test("with dataintegrity, written values pass the check and altered ones fail it", () => {
-    const workload = core("dataintegrity=true", "readproportion=0", "updateproportion=1");
-    const [insert] = take(workload.loadClient(0, 1), 1);
+    const workload = createTestCoreWorkload(
+      "dataintegrity=true",
+      "readproportion=0",
+      "updateproportion=1",
+    );
+    const [insert] = takeClientOperations(workload.loadClient(0, 1), 1);
     const { keyNumber, key, value } = insert!;
-    expect(text(value).slice(0, 100)).toBe(
+    expect(decodeLatin1(value).slice(0, 100)).toBe(
       "user6284781860667377211:field0:-56807877:2032869390:-165488160:1762371712:-169193395:" +
         "-1039977118:-10",
     );
@@ -133,20 +155,22 @@ describe("the contents of operations", () => {
     expect(workload.check!(keyNumber, key, new Uint8Array(0))).toBe(false);
 
     const [load, run] = [workload.loadClient(0, 1), workload.runClient(0, 1)];
-    const records = new Map(take(load, 1000).map((made) => [made.keyNumber, made.value]));
-    for (const update of take(run, 50)) {
+    const records = new Map(
+      takeClientOperations(load, 1000).map((insert) => [insert.keyNumber, insert.value]),
+    );
+    for (const update of takeClientOperations(run, 50)) {
       const before = records.get(update.keyNumber)!;
       const after = workload.mergeField(before, update.field, update.value);
       expect(workload.check!(update.keyNumber, update.key, after)).toBe(true);
     }
-    expect(core().check).toBeUndefined();
+    expect(createTestCoreWorkload().check).toBeUndefined();
   });
 
   test("updates of varying length merge into the loaded records", () => {
     const varying = ["fieldlengthdistribution=uniform", "fieldlength=300", "readproportion=0"];
-    const workload = core(...varying, "updateproportion=1");
-    const records = take(workload.loadClient(0, 1), 20).map(({ value }) => value);
-    for (const { field, value } of take(workload.runClient(0, 1), 200)) {
+    const workload = createTestCoreWorkload(...varying, "updateproportion=1");
+    const records = takeClientOperations(workload.loadClient(0, 1), 20).map(({ value }) => value);
+    for (const { field, value } of takeClientOperations(workload.runClient(0, 1), 200)) {
       for (const record of records) {
         const merged = workload.mergeField(record, field, value);
         expect(Buffer.compare(workload.layout.field(merged, field), value)).toBe(0);
@@ -161,7 +185,13 @@ describe("replay", () => {
   test("operations are determined by the seed and the client index", () => {
     for (const others of [[], ["fieldlengthdistribution=uniform"], ["scanproportion=1"]]) {
       const stream = (seed: number, index: number) =>
-        take(core(...settings, ...others, `ringbench.seed=${seed}`).runClient(index, 4), 200);
+        takeClientOperations(
+          createTestCoreWorkload(...settings, ...others, `ringbench.seed=${seed}`).runClient(
+            index,
+            4,
+          ),
+          200,
+        );
       expect(stream(1, 2)).toEqual(stream(1, 2));
       expect(stream(1, 2)).not.toEqual(stream(1, 3));
       expect(stream(1, 2)).not.toEqual(stream(2, 2));
@@ -169,20 +199,22 @@ describe("replay", () => {
   });
 
   test("a client's operations do not depend on other clients", () => {
-    const alone = take(core(...settings).runClient(1, 2), 100);
-    const workload = core(...settings);
+    const alone = takeClientOperations(createTestCoreWorkload(...settings).runClient(1, 2), 100);
+    const workload = createTestCoreWorkload(...settings);
     const [other, same] = [workload.runClient(0, 2), workload.runClient(1, 2)];
     const together = Array.from({ length: 100 }, () => {
-      take(other, 3);
-      return take(same, 1)[0]!;
+      takeClientOperations(other, 3);
+      return takeClientOperations(same, 1)[0]!;
     });
     expect(together).toEqual(alone);
   });
 
   test("the reported properties reproduce the same workload", () => {
-    const first = core(...settings, "fieldcount=3", "ringbench.seed=9");
+    const first = createTestCoreWorkload(...settings, "fieldcount=3", "ringbench.seed=9");
     const again = Object.entries(first.properties).map(([name, value]) => `${name}=${value}`);
     const second = new CoreWorkload(resolveProperties([], again), { name: "again" });
-    expect(take(second.runClient(0, 1), 100)).toEqual(take(first.runClient(0, 1), 100));
+    expect(takeClientOperations(second.runClient(0, 1), 100)).toEqual(
+      takeClientOperations(first.runClient(0, 1), 100),
+    );
   });
 });

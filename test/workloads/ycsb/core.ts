@@ -4,11 +4,11 @@ import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { findPreset, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
 
-export function core(...overrides: string[]): CoreWorkload {
+export function createTestCoreWorkload(...overrides: string[]): CoreWorkload {
   const base = ["recordcount=1000", "operationcount=1000"];
   return new CoreWorkload(resolveProperties([], [...base, ...overrides]), { name: "test" });
 }
 
-export function preset(name: string, ...overrides: string[]): CoreWorkload {
-  return core(...toPresetOverrides(findPreset(name)), ...overrides);
+export function createPresetWorkload(name: string, ...overrides: string[]): CoreWorkload {
+  return createTestCoreWorkload(...toPresetOverrides(findPreset(name)), ...overrides);
 }

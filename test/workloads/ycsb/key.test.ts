@@ -6,7 +6,7 @@ import { hashBigInt } from "./big-fnv.ts";
 
 const HASHED: KeyOptions = { hashed: true, zeroPadding: 1 };
 
-function keyOf(options: KeyOptions, keyNumber: number): string {
+function formatKey(options: KeyOptions, keyNumber: number): string {
   return Buffer.from(new KeyWriter(options).write(keyNumber)).toString("latin1");
 }
 
@@ -15,7 +15,7 @@ const keyNumbers = fc.oneof(
   fc.maxSafeNat(),
   fc.constantFrom(0, 1, 2 ** 31, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1),
 );
-const words = fc.oneof(fc.integer(), fc.constantFrom(0, -1, 2 ** 31 - 1, -(2 ** 31)));
+const int32s = fc.oneof(fc.integer(), fc.constantFrom(0, -1, 2 ** 31 - 1, -(2 ** 31)));
 
 describe("YCSB's keys", () => {
   test.each([
@@ -28,19 +28,19 @@ describe("YCSB's keys", () => {
     [99, "user6405349725575133178"],
     [1000, "user5952875239596136740"],
   ])("hashed key %i is %s", (keyNumber, key) => {
-    expect(keyOf(HASHED, keyNumber)).toBe(key);
+    expect(formatKey(HASHED, keyNumber)).toBe(key);
   });
 
   test("ordered keys are padded with leading zeros", () => {
-    expect(keyOf({ hashed: false, zeroPadding: 8 }, 5)).toBe("user00000005");
-    expect(keyOf({ hashed: false, zeroPadding: 5 }, 7)).toBe("user00007");
-    expect(keyOf({ hashed: false, zeroPadding: 1 }, 0)).toBe("user0");
-    expect(keyOf({ hashed: false, zeroPadding: 0 }, 12)).toBe("user12");
+    expect(formatKey({ hashed: false, zeroPadding: 8 }, 5)).toBe("user00000005");
+    expect(formatKey({ hashed: false, zeroPadding: 5 }, 7)).toBe("user00007");
+    expect(formatKey({ hashed: false, zeroPadding: 1 }, 0)).toBe("user0");
+    expect(formatKey({ hashed: false, zeroPadding: 0 }, 12)).toBe("user12");
   });
 
   test("hashed keys differ from those of ports that hash the most significant byte first", () => {
-    expect(keyOf(HASHED, 227)).not.toBe("user6284890712318570100");
-    expect(keyOf(HASHED, 154)).not.toBe("user6284898408899967577");
+    expect(formatKey(HASHED, 227)).not.toBe("user6284890712318570100");
+    expect(formatKey(HASHED, 154)).not.toBe("user6284898408899967577");
   });
 
   test("a hash of -2^63 keeps its sign in the key, as with Java's Math.abs", () => {
@@ -71,7 +71,7 @@ describe("64-bit arithmetic agrees with BigInt", () => {
       fc.constantFrom(1, 2 ** 21, 2 ** 21 + 1, 2 ** 31, 2 ** 32, 2 ** 37, 2 ** 37 + 1),
     );
     fc.assert(
-      fc.property(words, words, divisors, (high, low, divisor) => {
+      fc.property(int32s, int32s, divisors, (high, low, divisor) => {
         const number = (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
         expect(moduloPair(high, low, divisor)).toBe(Number(number % BigInt(divisor)));
       }),
@@ -131,7 +131,7 @@ describe("64-bit arithmetic agrees with BigInt", () => {
   test("for ordered keys of large numbers", () => {
     fc.assert(
       fc.property(keyNumbers, (number) => {
-        expect(keyOf({ hashed: false, zeroPadding: 12 }, number)).toBe(
+        expect(formatKey({ hashed: false, zeroPadding: 12 }, number)).toBe(
           `user${String(number).padStart(12, "0")}`,
         );
       }),

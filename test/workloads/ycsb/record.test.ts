@@ -5,11 +5,11 @@ import { RecordLayout } from "../../../workloads/ycsb/record.ts";
 
 const CONSTANT = { fieldCount: 3, fieldLengthMaxBytes: 4, constant: true };
 
-function bytes(text: string): Uint8Array {
-  return Buffer.from(text, "latin1");
+function toBytes(toText: string): Uint8Array {
+  return Buffer.from(toText, "latin1");
 }
 
-function text(value: Uint8Array): string {
+function toText(value: Uint8Array): string {
   return Buffer.from(value).toString("latin1");
 }
 
@@ -17,24 +17,27 @@ describe("records with constant field lengths", () => {
   const layout = new RecordLayout(CONSTANT);
 
   test("a record is the concatenation of its fields", () => {
-    const record = layout.encode([bytes("aaaa"), bytes("bbbb"), bytes("cccc")]);
-    expect(text(record)).toBe("aaaabbbbcccc");
-    expect(text(layout.field(record, 1))).toBe("bbbb");
+    const record = layout.encode([toBytes("aaaa"), toBytes("bbbb"), toBytes("cccc")]);
+    expect(toText(record)).toBe("aaaabbbbcccc");
+    expect(toText(layout.field(record, 1))).toBe("bbbb");
   });
 
   test("mergeField replaces one field, and returns a view of a reused buffer", () => {
-    const record = bytes("aaaabbbbcccc");
-    const merged = layout.mergeField(record, 2, bytes("dddd"));
-    expect(text(merged)).toBe("aaaabbbbdddd");
-    expect(text(record)).toBe("aaaabbbbcccc");
-    expect(layout.mergeField(record, 0, bytes("eeee")).buffer).toBe(merged.buffer);
+    const record = toBytes("aaaabbbbcccc");
+    const merged = layout.mergeField(record, 2, toBytes("dddd"));
+    expect(toText(merged)).toBe("aaaabbbbdddd");
+    expect(toText(record)).toBe("aaaabbbbcccc");
+    expect(layout.mergeField(record, 0, toBytes("eeee")).buffer).toBe(merged.buffer);
   });
 
   test.each([
-    ["a record of the wrong length", () => layout.mergeField(bytes("short"), 0, bytes("aaaa"))],
+    ["a record of the wrong length", () => layout.mergeField(toBytes("short"), 0, toBytes("aaaa"))],
     ["an empty record", () => layout.field(new Uint8Array(0), 0)],
-    ["a field of the wrong length", () => layout.mergeField(bytes("aaaabbbbcccc"), 0, bytes("a"))],
-    ["too few fields", () => layout.encode([bytes("aaaa")])],
+    [
+      "a field of the wrong length",
+      () => layout.mergeField(toBytes("aaaabbbbcccc"), 0, toBytes("a")),
+    ],
+    ["too few fields", () => layout.encode([toBytes("aaaa")])],
   ])("%s throws a WorkloadError", (_what, call) => {
     expect(call).toThrow(WorkloadError);
     expect(call).toThrow("does not match the layout of 3 fields of 4 bytes");
@@ -51,11 +54,11 @@ describe("records with varying field lengths", () => {
     (fieldLengthMaxBytes, headerBytes) => {
       const layout = new RecordLayout({ fieldCount: 3, fieldLengthMaxBytes, constant: false });
       expect(layout.headerBytes).toBe(headerBytes);
-      const fields = [bytes("a"), bytes(""), bytes("x".repeat(fieldLengthMaxBytes))];
+      const fields = [toBytes("a"), toBytes(""), toBytes("x".repeat(fieldLengthMaxBytes))];
       const record = layout.encode(fields);
       expect(record.length).toBe(headerBytes + 1 + fieldLengthMaxBytes);
       fields.forEach((field, i) => {
-        expect(text(layout.field(record, i))).toBe(text(field));
+        expect(toText(layout.field(record, i))).toBe(toText(field));
       });
     },
   );
@@ -70,9 +73,9 @@ describe("records with varying field lengths", () => {
         (start, merges) => {
           const fields: Uint8Array[] = [...start];
           let record = layout.encode(fields);
-          for (const [place, value] of merges) {
-            fields[place] = value;
-            record = Uint8Array.from(layout.mergeField(record, place, value));
+          for (const [index, value] of merges) {
+            fields[index] = value;
+            record = Uint8Array.from(layout.mergeField(record, index, value));
           }
           expect(Buffer.compare(record, layout.encode(fields))).toBe(0);
           fields.forEach((expected, i) => {
@@ -86,9 +89,9 @@ describe("records with varying field lengths", () => {
 
   test("a record that is too long or too short is rejected", () => {
     const layout = new RecordLayout({ fieldCount: 2, fieldLengthMaxBytes: 9, constant: false });
-    const record = layout.encode([bytes("abc"), bytes("de")]);
-    for (const wrong of [record.subarray(1), Buffer.concat([record, bytes("x")]), bytes("")]) {
-      expect(() => layout.mergeField(wrong, 0, bytes("a"))).toThrow("up to 9 bytes");
+    const record = layout.encode([toBytes("abc"), toBytes("de")]);
+    for (const wrong of [record.subarray(1), Buffer.concat([record, toBytes("x")]), toBytes("")]) {
+      expect(() => layout.mergeField(wrong, 0, toBytes("a"))).toThrow("up to 9 bytes");
     }
   });
 });

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { resolveProperties } from "../../../workloads/ycsb/core-settings.ts";
 import { CoreWorkload } from "../../../workloads/ycsb/core-workload.ts";
 import { PRESETS, toPresetOverrides } from "../../../workloads/ycsb/presets.ts";
-import { take } from "../operation.ts";
+import { takeClientOperations } from "../operation.ts";
 
 const vectors = process.env.RINGBENCH_VECTORS;
 
@@ -18,7 +18,7 @@ describe.skipIf(!vectors)("YCSB's workload files (needs RINGBENCH_VECTORS)", () 
     const ours = resolveProperties([], toPresetOverrides(PRESETS.find((p) => p.name === name)!));
     expect(theirs.core).toEqual(ours.core);
     const stream = (resolved: typeof theirs) =>
-      take(new CoreWorkload(resolved, { name }).runClient(0, 1), 300);
+      takeClientOperations(new CoreWorkload(resolved, { name }).runClient(0, 1), 300);
     expect(stream(theirs)).toEqual(stream(ours));
   });
 

@@ -8,8 +8,8 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import { openEngine } from "../../../../engines/registry.ts";
 import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
-import { allDown, down, up } from "../../../support/cluster.ts";
-import { fingerprint } from "../../../support/fingerprint.ts";
+import { clusterDown, clusterUp, stopAllClusters } from "../../../support/cluster.ts";
+import { fingerprintFolder } from "../../../support/fingerprint.ts";
 import { cli } from "../run-cli.ts";
 
 const ENGINES = ["hashlog", "lsm", "memory"];
@@ -19,7 +19,7 @@ beforeAll(() => {
   root = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repair-"));
 });
 afterAll(async () => {
-  await allDown();
+  await stopAllClusters();
   fs.rmSync(root, { recursive: true, force: true });
 });
 
@@ -54,9 +54,9 @@ interface Document {
 async function repair(dir: string, ...flags: string[]) {
   const out = `${dir}-saved`;
   fs.rmSync(out, { recursive: true, force: true });
-  const before = fingerprint(dir);
+  const before = fingerprintFolder(dir);
   const ended = await cli("repair", dir, "--out", out, "--json", ...flags);
-  expect(fingerprint(dir)).toEqual(before);
+  expect(fingerprintFolder(dir)).toEqual(before);
   expect(fs.readdirSync(root).filter((name) => name.startsWith("ringbench-data"))).toEqual([]);
   const document = ended.out === "" ? undefined : (JSON.parse(ended.out) as Document);
   expect(fs.existsSync(out)).toBe(document?.out !== undefined);
@@ -118,7 +118,7 @@ test("repair rejects a locked folder, and an --out that exists or is inside it",
 
   const link = path.join(root, "link");
   fs.symlinkSync(dir, link);
-  const before = fingerprint(dir);
+  const before = fingerprintFolder(dir);
   for (const [out, message] of [
     [root, "already exists"],
     [dir, "already exists"],
@@ -129,7 +129,7 @@ test("repair rejects a locked folder, and an --out that exists or is inside it",
     expect(err).toContain(message);
     expect(exit).toBe(64);
   }
-  expect(fingerprint(dir)).toEqual(before);
+  expect(fingerprintFolder(dir)).toEqual(before);
 });
 
 test("repair reports a missing argument or an invalid folder", async () => {
@@ -245,9 +245,9 @@ describe("repair of a cluster folder", () => {
 
 test("a cluster of processes restarts after repair regenerates its damaged metadata", async () => {
   const dir = path.join(root, "processes");
-  const { address } = await up(dir, "--nodes", "2");
+  const { address } = await clusterUp(dir, "--nodes", "2");
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
-  await down(dir);
+  await clusterDown(dir);
   const ring = path.join("data", "plan", "known", "OWNERSHIP");
   const damaged = ["cluster.json", path.join("n1", ring)].map((name) => path.join(dir, name));
   for (const file of damaged) fs.truncateSync(file);
@@ -265,9 +265,9 @@ test("a cluster of processes restarts after repair regenerates its damaged metad
   expect(saved.exit, saved.out).toBe(0);
   const { lost, notes } = JSON.parse(saved.out) as Document;
   expect({ lost, noted: notes.map(({ file }) => file) }).toEqual({ lost: [], noted: damaged });
-  const again = await up(repaired);
+  const again = await clusterUp(repaired);
   expect(await cli("get", "k", "--cluster", again.address)).toMatchObject({ out: "kept\n" });
-  await down(repaired);
+  await clusterDown(repaired);
 
   // With every copy of the ring damaged and the node list unrecoverable, repair reports a loss.
   const others = [path.join(dir, "n2", "node.yaml"), path.join(dir, "n2", ring)];

@@ -5,14 +5,14 @@ import { afterEach, expect, test, vi } from "vitest";
 import { resultSchema } from "../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../promises/plans.ts";
 import { createFakeExecutor } from "../../../support/fake-executor.ts";
-import { repeatFirstStarts } from "../../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../../support/repeated-trials.ts";
 import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
 test("start reports workloads A to F in alphabetical order, then every R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
-  repeatFirstStarts();
+  repeatFirstTrials();
   try {
     const out = path.join(dir, "out");
     const args = [

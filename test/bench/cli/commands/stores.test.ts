@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { sendRedisCommand } from "../../../../bench/stores/served/local-redis.ts";
 import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { answers, freePort, watchListener } from "../../../support/free-port.ts";
+import { findUnusedPort, isPortOpen, watchListener } from "../../../support/free-port.ts";
 import { cli } from "../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -150,7 +150,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const key = new Uint8Array([1]);
       const write = store.clients[0]!.put(key, key).then(() => events.push("answer"));
       // A server that is not paused would reply long before these probes finish.
-      for (let i = 0; i < 50; i++) await answers(Number(new URL(address).port));
+      for (let i = 0; i < 50; i++) await isPortOpen(Number(new URL(address).port));
       events.push("resumed");
       expect(await order("resume", "redis-1")).toEqual(done("redis-1 has resumed"));
       await write;
@@ -215,7 +215,7 @@ test("stores rejects invalid arguments with exit code 64", async () => {
   });
   const unknown = await cli("stores", "up", "oracle", "--dir", dir);
   expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining("unknown store") });
-  const address = `redis://127.0.0.1:${await freePort()}`;
+  const address = `redis://127.0.0.1:${await findUnusedPort()}`;
   const wild = await cli("stores", "clear", "--store", address, "--space", "*");
   expect(wild).toMatchObject({
     exit: 64,

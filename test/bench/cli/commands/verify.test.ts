@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { engineNames, loadEngine, openEngine } from "../../../../engines/registry.ts";
-import { fingerprint } from "../../../support/fingerprint.ts";
+import { fingerprintFolder } from "../../../support/fingerprint.ts";
 import { cli } from "../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -53,9 +53,9 @@ interface Document {
 
 /** Runs `verify`, and asserts that the folder is unchanged. */
 async function verify(dir: string) {
-  const before = fingerprint(dir);
+  const before = fingerprintFolder(dir);
   const { exit, out, err } = await cli("verify", dir, "--json");
-  expect(fingerprint(dir)).toEqual(before);
+  expect(fingerprintFolder(dir)).toEqual(before);
   return { exit, err, document: out === "" ? undefined : (JSON.parse(out) as Document) };
 }
 

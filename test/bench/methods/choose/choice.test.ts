@@ -16,27 +16,31 @@ import { makeRow } from "../../../reports/fixture.ts";
 const { supports } = await loadEngine("lsm");
 const { intervals, perOperation } = makeRow({ intervals: 1, operations: ["READ"] });
 
-interface Figures {
+interface EngineTraits {
   readonly errors?: number;
   readonly missed?: number;
   readonly settleNs?: number;
   readonly leftBytes?: number;
   /** The number of operations in each interval of a trial. */
-  readonly course?: readonly number[];
+  readonly intervalOperations?: readonly number[];
   readonly persistent?: boolean;
   /** The durability that the engine actually uses, if it differs from the requested one. */
   readonly durability?: string;
 }
 
 /** Creates the record of an engine with one trial for each of these rates. */
-function createRecord(name: string, rates: readonly number[], given: Figures = {}): EngineRecord {
-  const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = given;
-  const { course = [], persistent = true } = given;
-  const stats = given.durability === undefined ? {} : { durability: given.durability };
-  const starts = rates.map((rate, i): TrialSample => {
+function createRecord(
+  name: string,
+  rates: readonly number[],
+  traits: EngineTraits = {},
+): EngineRecord {
+  const { errors = 0, missed = 0, settleNs = 0, leftBytes = 0 } = traits;
+  const { intervalOperations = [], persistent = true } = traits;
+  const stats = traits.durability === undefined ? {} : { durability: traits.durability };
+  const trials = rates.map((rate, i): TrialSample => {
     const returns = { OK: rate - missed, NOT_FOUND: missed };
     const ms = settleNs / 1e6;
-    const over: Partial<Row> = {
+    const overrides: Partial<Row> = {
       elapsedNs: 1e9,
       operations: rate,
       opsPerSec: rate,
@@ -47,17 +51,17 @@ function createRecord(name: string, rates: readonly number[], given: Figures = {
       ...(settleNs > 0 && { settled: { ms, opsPerSec: rate / (1 + ms / 1e3) } }),
       ...(leftBytes > 0 && { compactionLeftBytes: leftBytes }),
       perOperation: [{ ...perOperation[0]!, count: rate, returns }],
-      intervals: course.map((count) => ({
+      intervals: intervalOperations.map((count) => ({
         ...intervals[0]!,
         durationMs: 100,
         warmup: false,
         operations: count,
       })),
     };
-    const row = makeRow({ engine: name, benchmark: "mix", run: i + 1, over });
+    const row = makeRow({ engine: name, benchmark: "mix", run: i + 1, over: overrides });
     return { rows: new Map([["mix", row]]) };
   });
-  const record = { engine: { name, engine: name, settings: {} }, starts };
+  const record = { engine: { name, engine: name, settings: {} }, starts: trials };
   return { ...record, supports: { ...supports, persistent } };
 }
 
@@ -91,9 +95,9 @@ test("if another engine may be as fast, the leader is named but not recommended"
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
   expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
-  const wishes = parseRequirements("operations < 600") as readonly Requirement[];
+  const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
-  expect(buildChoice(all, { ...SUBJECT, wishes }).answer.text).toMatch(
+  expect(buildChoice(all, { ...SUBJECT, requirements }).answer.text).toMatch(
     new RegExp(
       "^wild led among the engines that meet the limits, with 203 operations/s, " +
         "but shaky may be as fast: ",
@@ -185,29 +189,31 @@ test("an engine that fails, loses records or persists nothing is not recommended
 
 test("the recommended engine meets the user's limits", () => {
   const fast = createRecord("fast", [200, 201, 201, 200]);
-  const wishes = parseRequirements("reopen < 1 s, operations < 150") as readonly Requirement[];
-  const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, wishes });
+  const requirements = parseRequirements(
+    "reopen < 1 s, operations < 150",
+  ) as readonly Requirement[];
+  const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, requirements });
   expect(answer).toEqual({
     engines: ["slow"],
     text: "Recommended: slow (100 operations/s). slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
-  const both = buildChoice(twins, { ...SUBJECT, wishes }).answer.text;
+  const both = buildChoice(twins, { ...SUBJECT, requirements }).answer.text;
   expect(both).toContain("slow and twin meet reopen < 1 s and operations < 150.");
-  expect(buildChoice([fast], { ...SUBJECT, wishes }).answer.text).toBe(
+  expect(buildChoice([fast], { ...SUBJECT, requirements }).answer.text).toBe(
     "No engine meets reopen < 1 s and operations < 150.",
   );
   const failed = [{ ...fast, failure: "out of space" }];
-  expect(buildChoice(failed, { ...SUBJECT, wishes }).answer.text).toBe(
+  expect(buildChoice(failed, { ...SUBJECT, requirements }).answer.text).toBe(
     "No engine could be measured.",
   );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
 });
 
 test("an engine that may or may not meet a limit is neither recommended nor rejected", () => {
-  const wishes = parseRequirements("operations > 150") as readonly Requirement[];
+  const requirements = parseRequirements("operations > 150") as readonly Requirement[];
   const shaky = createRecord("shaky", [130, 230, 120, 240]);
-  const open = buildChoice([SLOW, shaky], { ...SUBJECT, wishes });
+  const open = buildChoice([SLOW, shaky], { ...SUBJECT, requirements });
   expect(open.answer).toEqual({
     engines: [],
     text: expect.stringMatching(
@@ -215,7 +221,9 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
     ),
   });
   expect(isConclusive(open)).toBe(false);
-  expect(open.rows.map(({ wishes, misses }) => [wishes![0]!.verdict, misses])).toEqual([
+  expect(
+    open.rows.map(({ wishes: requirements, misses }) => [requirements![0]!.verdict, misses]),
+  ).toEqual([
     ["undecided", undefined],
     ["broken", ["operations > 150"]],
   ]);
@@ -223,7 +231,7 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
 
   const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
     ...SUBJECT,
-    wishes,
+    requirements,
   });
   expect(sure.answer.engines).toEqual(["sure"]);
   expect(sure.answer.text).toContain(
@@ -232,8 +240,8 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
 });
 
 test("a limit on an unmeasured metric does not call for a longer run", () => {
-  const wishes = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
-  const choice = buildChoice([SLOW], { ...SUBJECT, wishes });
+  const requirements = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
+  const choice = buildChoice([SLOW], { ...SUBJECT, requirements });
   expect(choice.answer.text).toMatch(
     /^Inconclusive: slow may .*: this traffic does not produce the metric/,
   );
@@ -242,9 +250,9 @@ test("a limit on an unmeasured metric does not call for a longer run", () => {
 
 test("metrics that still rise within each trial are named, and need more time", () => {
   const level = [50, 50, 51, 50, 50, 51, 50, 50, 50, 51];
-  const steady = createRecord("steady", [100, 101, 100, 101], { course: level });
+  const steady = createRecord("steady", [100, 101, 100, 101], { intervalOperations: level });
   const rising = createRecord("rising", [200, 201, 201, 200], {
-    course: level.map((count, i) => (i < 6 ? count : 2 * count)),
+    intervalOperations: level.map((count, i) => (i < 6 ? count : 2 * count)),
   });
   const { rows } = buildChoice([steady, rising, SLOW], SUBJECT);
   expect(rows.map(({ engine, steady, unsteady }) => [engine, steady, unsteady])).toEqual([
@@ -253,6 +261,6 @@ test("metrics that still rise within each trial are named, and need more time", 
     ["slow", undefined, undefined],
   ]);
   expect(isConclusive(buildChoice([steady, rising], SUBJECT))).toBe(false);
-  const twice = createRecord("twice", [200, 201, 201, 200], { course: level });
+  const twice = createRecord("twice", [200, 201, 201, 200], { intervalOperations: level });
   expect(isConclusive(buildChoice([steady, twice], SUBJECT))).toBe(true);
 });

@@ -2,20 +2,20 @@ import { expect, test } from "vitest";
 import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 
-function choice(rows: ChoiceRow[]): Choice {
+function createChoice(rows: ChoiceRow[]): Choice {
   const answer = { engines: [rows[0]!.engine], text: "Recommended." };
   return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
 }
 
 /** Formats the rows, and splits each line of the table into cells. */
-function tableOf(rows: ChoiceRow[]): string[][] {
-  const [, table] = formatChoice(choice(rows)).split("\n\n");
+function formatTableCells(rows: ChoiceRow[]): string[][] {
+  const [, table] = formatChoice(createChoice(rows)).split("\n\n");
   return table!.split("\n").map((line) => line.trim().split(/ {2,}/));
 }
 
 test("the column titles match the report, and memory and disk come first", () => {
-  const figures = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
-  expect(tableOf([{ engine: "lsm", ...figures, writeAmplification: 2 }])).toEqual([
+  const metrics = { opsPerSec: 90, readP99Ns: 4000, peakMemoryBytes: 2048, diskBytes: 1024 };
+  expect(formatTableCells([{ engine: "lsm", ...metrics, writeAmplification: 2 }])).toEqual([
     ["Write"],
     ["Peak", "Size on", "Reads,", "amplification"],
     ["Engine", "Operations/s", "memory", "disk", "p99", "(device)"],
@@ -25,15 +25,18 @@ test("the column titles match the report, and memory and disk come first", () =>
 
 test("shows 0 for no device reads, and omits columns that add no information", () => {
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
-  const none = { ...idle, deviceBytesRead: 0 };
-  const some = { ...idle, engine: "some", deviceBytesRead: 100_000 };
-  expect(tableOf([none, some]).slice(-2)).toEqual([
+  const noReads = { ...idle, deviceBytesRead: 0 };
+  const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
+  expect(formatTableCells([noReads, someReads]).slice(-2)).toEqual([
     ["idle", "90.0", "0 B"],
     ["some", "90.0", "1000 B"],
   ]);
-  expect(tableOf([none, { ...some, deviceBytesRead: 10 }]).at(-1)).toEqual(["some", "90.0"]);
-  const late = { ...none, engine: "late", opsPerSecBusy: 120 };
-  expect(tableOf([late, none]).slice(-2)).toEqual([
+  expect(formatTableCells([noReads, { ...someReads, deviceBytesRead: 10 }]).at(-1)).toEqual([
+    "some",
+    "90.0",
+  ]);
+  const late = { ...noReads, engine: "late", opsPerSecBusy: 120 };
+  expect(formatTableCells([late, noReads]).slice(-2)).toEqual([
     ["late", "90.0", "120"],
     ["idle", "90.0", "90.0"],
   ]);
@@ -41,16 +44,16 @@ test("shows 0 for no device reads, and omits columns that add no information", (
 
 test("a dash is explained only if the table contains one", () => {
   const full = { engine: "full", opsPerSec: 90, diskBytes: 1024 };
-  expect(formatChoice(choice([full]))).not.toContain("–");
-  const text = formatChoice(choice([full, { engine: "half", opsPerSec: 80 }]));
+  expect(formatChoice(createChoice([full]))).not.toContain("–");
+  const text = formatChoice(createChoice([full, { engine: "half", opsPerSec: 80 }]));
   expect(text).toMatch(/^half +80\.0 +–$/m);
   expect(text).toContain("– marks a value that is not available.");
 });
 
 test("notes that the memory engine persists data only when it is recommended", () => {
   const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
-  const won = choice([memory!, lsm!]);
-  const lost = choice([lsm!, memory!]);
+  const won = createChoice([memory!, lsm!]);
+  const lost = createChoice([lsm!, memory!]);
   const note = /^The memory engine also persists its data to disk; all keys stay in RAM\.$/m;
   expect(formatChoice(won)).toMatch(note);
   expect(formatChoice(lost)).not.toMatch(note);
@@ -59,11 +62,15 @@ test("notes that the memory engine persists data only when it is recommended", (
 });
 
 test("several memory sizes get their own table", () => {
-  const pointOf = (engine: string, memoryBytes: number, opsPerSec: number) => {
+  const createPoint = (engine: string, memoryBytes: number, opsPerSec: number) => {
     return { engine, memoryBytes, dataPerMemory: 1, opsPerSec };
   };
-  const curve = [pointOf("lsm", 2048, 90), pointOf("lmdb", 2048, 80), pointOf("lsm", 1024, 40)];
-  const alone = choice([{ engine: "lsm", opsPerSec: 90 }]);
+  const curve = [
+    createPoint("lsm", 2048, 90),
+    createPoint("lmdb", 2048, 80),
+    createPoint("lsm", 1024, 40),
+  ];
+  const alone = createChoice([{ engine: "lsm", opsPerSec: 90 }]);
   const lines = formatChoice({ ...alone, curve }).split("\n");
   const table = lines.slice(lines.findIndex((line) => line.startsWith("Memory")));
   expect(table.slice(0, 3).map((line) => line.trim().split(/ {2,}/))).toEqual([

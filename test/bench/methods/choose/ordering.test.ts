@@ -2,13 +2,13 @@ import { expect, test } from "vitest";
 import { orderEngines as orderSamples } from "../../../../bench/methods/choose/ordering.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-function order(rates: ReadonlyMap<string, number[]>, errorRate: number) {
-  const byStart = [...rates].map(([name, each]) => [name, new Map(each.entries())] as const);
-  return orderSamples(new Map(byStart), errorRate);
+function orderRates(rates: ReadonlyMap<string, number[]>, errorRate: number) {
+  const byTrial = [...rates].map(([name, values]) => [name, new Map(values.entries())] as const);
+  return orderSamples(new Map(byTrial), errorRate);
 }
 
 /** Draws an approximately normal value, as the sum of twelve uniform values. */
-function normal(random: Random): number {
+function drawNormal(random: Random): number {
   let sum = -6;
   for (let i = 0; i < 12; i++) sum += random.nextDouble();
   return sum;
@@ -18,47 +18,49 @@ function normal(random: Random): number {
  * Simulates the rates of engines on a machine whose speed varies by a factor of two. Each trial
  * adds noise of 3 %.
  */
-function samplesOf(factors: Record<string, number>, starts: number, seed: number) {
+function simulateRates(factors: Record<string, number>, trials: number, seed: number) {
   const random = new Random(seed);
-  const machine = Array.from({ length: starts }, () => 1 + random.nextDouble());
+  const machine = Array.from({ length: trials }, () => 1 + random.nextDouble());
   return new Map(
     Object.entries(factors).map(([name, factor]) => [
       name,
-      machine.map((speed) => speed * factor * Math.exp(0.03 * normal(random))),
+      machine.map((speed) => speed * factor * Math.exp(0.03 * drawNormal(random))),
     ]),
   );
 }
 
-const TRIALS = Array.from({ length: 1000 }, (_, seed) => seed);
+const SEEDS = Array.from({ length: 1000 }, (_, seed) => seed);
 
 test("two identical engines are ordered in at most 1 % of simulations", () => {
-  const wrong = TRIALS.filter((seed) => {
-    return order(samplesOf({ a: 1, "a#2": 1 }, 4, seed), 0.01).pairs.length > 0;
+  const wrong = SEEDS.filter((seed) => {
+    return orderRates(simulateRates({ a: 1, "a#2": 1 }, 4, seed), 0.01).pairs.length > 0;
   });
   expect(wrong.length).toBeLessThanOrEqual(10);
 });
 
 test("any pair of seven equal engines is ordered in at most 1 % of simulations", () => {
   const names = Object.fromEntries([..."abcdefg"].map((name) => [name, 1]));
-  const wrong = TRIALS.filter((seed) => order(samplesOf(names, 4, seed), 0.01).pairs.length > 0);
+  const wrong = SEEDS.filter(
+    (seed) => orderRates(simulateRates(names, 4, seed), 0.01).pairs.length > 0,
+  );
   expect(wrong.length).toBeLessThanOrEqual(10);
 });
 
 test("an engine with five times the noise causes no additional false winners", () => {
-  const wrong = TRIALS.filter((seed) => {
+  const wrong = SEEDS.filter((seed) => {
     const random = new Random(seed);
     const rates = [..."abcdefg"].map((name) => {
       const deviation = name === "a" ? 0.25 : 0.05;
-      return [name, [1, 2, 3, 4].map(() => Math.exp(deviation * normal(random)))] as const;
+      return [name, [1, 2, 3, 4].map(() => Math.exp(deviation * drawNormal(random)))] as const;
     });
-    return order(new Map(rates), 0.01).pairs.length > 0;
+    return orderRates(new Map(rates), 0.01).pairs.length > 0;
   });
   expect(wrong.length, `seeds ${wrong}`).toBeLessThanOrEqual(10);
 });
 
 test("ten trials detect a 10 % difference in at least 90 % of simulations", () => {
-  const found = TRIALS.filter((seed) => {
-    const { pairs } = order(samplesOf({ a: 1.1, b: 1 }, 10, seed), 0.01);
+  const found = SEEDS.filter((seed) => {
+    const { pairs } = orderRates(simulateRates({ a: 1.1, b: 1 }, 10, seed), 0.01);
     return pairs[0]?.faster === "a";
   });
   expect(found.length).toBeGreaterThanOrEqual(900);
@@ -70,7 +72,7 @@ test("a provably small difference is equal, and an uncertain one is undecided", 
     ["b", [101, 102, 101, 102]],
     ["c", [150, 151, 150, 152]],
   ]);
-  const { pairs, equal, undecided } = order(near, 0.01);
+  const { pairs, equal, undecided } = orderRates(near, 0.01);
   expect(equal).toEqual([["a", "b"]]);
   expect(undecided).toEqual([]);
   expect(pairs.map(({ faster, slower }) => [faster, slower])).toEqual([
@@ -85,11 +87,11 @@ test("a provably small difference is equal, and an uncertain one is undecided", 
     ["a", [100, 140, 90, 120]],
     ["b", [110, 100, 130, 100]],
   ]);
-  expect(order(wide, 0.01)).toMatchObject({ pairs: [], equal: [], undecided: [["a", "b"]] });
+  expect(orderRates(wide, 0.01)).toMatchObject({ pairs: [], equal: [], undecided: [["a", "b"]] });
 });
 
 test("a single engine has no pairs", () => {
-  expect(order(new Map([["a", [1, 2]]]), 0.01)).toMatchObject({
+  expect(orderRates(new Map([["a", [1, 2]]]), 0.01)).toMatchObject({
     pairs: [],
     equal: [],
     undecided: [],

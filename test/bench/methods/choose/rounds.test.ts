@@ -40,32 +40,32 @@ test("engines load one at a time, but overlap in each round regardless of capaci
 });
 
 test.each([
-  { seconds: 12, isClear: true, looks: [6], rounds: 6, errorFraction: 0.2 },
-  { seconds: 12, isClear: false, looks: [6], rounds: 12, errorFraction: 0.8 },
-  { seconds: 5, isClear: true, looks: [4], rounds: 4, errorFraction: 0.2 },
-  { seconds: 1, isClear: true, looks: [], rounds: 4, errorFraction: 0.8 },
+  { seconds: 12, isClear: true, interimChecks: [6], rounds: 6, errorFraction: 0.2 },
+  { seconds: 12, isClear: false, interimChecks: [6], rounds: 12, errorFraction: 0.8 },
+  { seconds: 5, isClear: true, interimChecks: [4], rounds: 4, errorFraction: 0.2 },
+  { seconds: 1, isClear: true, interimChecks: [], rounds: 4, errorFraction: 0.8 },
 ])("rounds of 1 s get at most one interim check: %j", async ({ seconds, isClear, ...expected }) => {
   const { executeTrial, trials } = createFakeExecutor();
   const run = createComparison({ executeTrial, clock: { now: () => trials.length * 0.5e9 } });
-  const looks: number[] = [];
+  const interimChecks: number[] = [];
   const { records, errorFraction } = await measureUntilDecided(run, {
     seconds,
-    isDecided: ([first], share) => {
-      expect(share).toBe(0.2);
-      looks.push(first!.starts.length);
+    isDecided: ([first], fraction) => {
+      expect(fraction).toBe(0.2);
+      interimChecks.push(first!.starts.length);
       return isClear;
     },
   });
-  expect({ looks, rounds: records[0]!.starts.length, errorFraction }).toEqual(expected);
+  expect({ interimChecks, rounds: records[0]!.starts.length, errorFraction }).toEqual(expected);
 });
 
 test("an interrupted round yields no sample, but keeps an engine's failure", async () => {
   const stop = new AbortController();
   const fake = createFakeExecutor();
-  const executeTrial: ExecuteTrial = async function* (trial, ...others) {
+  const executeTrial: ExecuteTrial = async function* (trial, ...rest) {
     const { engine, repeat } = trial.runs[0]!;
     if (repeat === 3 && engine === "lsm") throw new Error("wrong value");
-    yield* fake.executeTrial(trial, ...others);
+    yield* fake.executeTrial(trial, ...rest);
     if (repeat === 3) stop.abort();
   };
   const run = createComparison({ executeTrial, signal: stop.signal });

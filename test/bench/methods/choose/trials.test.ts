@@ -163,16 +163,16 @@ test("the choice matches its schema, and its text names each engine", async () =
   expect(rows.map(({ engine, run }) => `${engine} ${run}`)).toEqual([
     ...["hashlog 1", "hashlog 2", "memory 1", "memory 2"],
   ]);
-  for (const row of rows) expect(row.operations).toBe(sumOf(row.perOperation));
+  for (const row of rows) expect(row.operations).toBe(sumCounts(row.perOperation));
 });
 
 test("the measurement ends when no engine is left", async () => {
-  const lost = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
-  const { records } = await measureUntilDecided(lost, {
+  const failing = new SideBySide({ ...OPTIONS, engines: [OPTIONS.engines[1]!] });
+  const { records } = await measureUntilDecided(failing, {
     seconds: 60,
     isDecided: () => false,
   });
-  lost.close();
+  failing.close();
   expect(buildChoice(records, { workload: "mix" }).answer.engines).toEqual([]);
 });
 
@@ -182,7 +182,7 @@ test("no process is left running after close", () => {
   expect(commands.filter((command) => command.includes(dir))).toEqual([]);
 });
 
-function sumOf(operations: readonly { operation: string; count: number }[]): number {
+function sumCounts(operations: readonly { operation: string; count: number }[]): number {
   return operations.reduce((sum, { count }) => sum + count, 0);
 }
 
@@ -196,10 +196,10 @@ function listCommandLines(): string[] {
   return fs
     .readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
-    .map((id) => commandOf(id));
+    .map((id) => readCommandLine(id));
 }
 
-function commandOf(id: string): string {
+function readCommandLine(id: string): string {
   try {
     return fs.readFileSync(`/proc/${id}/cmdline`, "utf8");
   } catch {

@@ -26,7 +26,7 @@ import { createHost } from "../../../support/side-by-side.ts";
 type Settings = EngineOptions["settings"];
 
 const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
-const START_SECONDS = 3.5;
+const TRIAL_SECONDS = 3.5;
 
 /** How a store behaves with a given set of settings. */
 interface Behaviour extends Partial<Row> {
@@ -35,7 +35,7 @@ interface Behaviour extends Partial<Row> {
   readonly diskBytes?: number;
 }
 
-interface World {
+interface Scenario {
   /** The settings of each profile, by profile name. */
   readonly profiles: Readonly<Record<string, Settings>>;
   readonly behave: (settings: Settings, stage: string) => Behaviour;
@@ -50,7 +50,7 @@ interface World {
   readonly interruptAt?: number;
 }
 
-function normal(deviation: number): (random: Random) => number {
+function createNormalNoise(deviation: number): (random: Random) => number {
   return (random) => {
     const radius = Math.sqrt(-2 * Math.log(1 - random.nextDouble()));
     return deviation * radius * Math.cos(2 * Math.PI * random.nextDouble());
@@ -61,19 +61,19 @@ function normal(deviation: number): (random: Random) => number {
  * Runs the real tuning method on simulated trials, on a machine whose speed varies by a factor of
  * two. Repeated simulations use the seeds 1, 2, and so on.
  */
-async function trialIn(world: World) {
-  const { behave, noise = normal(0.01), loadNoise = () => 0, seed = 1, need } = world;
+async function simulateTuning(scenario: Scenario) {
+  const { behave, noise = createNormalNoise(0.01), loadNoise = () => 0, seed = 1, need } = scenario;
   const random = new Random(seed);
   const stop = new AbortController();
   const loads: string[][] = [];
-  let [nowNs, starts] = [0, 0];
+  let [nowNs, rounds] = [0, 0];
   const { scheduler } = createHost({ clock: { now: () => nowNs }, signal: stop.signal });
   const withStores: TuningTask["withStores"] = (stage, engines, use) => {
     loads.push(engines.map(({ name }) => name));
     const records: EngineRecord[] = engines.map((engine) => ({ engine, starts: [] }));
-    const luck = records.map(() => loadNoise(random));
+    const loadOffsets = records.map(() => loadNoise(random));
     const runRound = () => {
-      if (++starts === world.interruptAt) return stop.abort();
+      if (++rounds === scenario.interruptAt) return stop.abort();
       const speed = 1000 * (1 + random.nextDouble());
       for (const [i, record] of records.entries()) {
         const {
@@ -82,8 +82,8 @@ async function trialIn(world: World) {
           diskBytes = 1000,
           ...row
         } = behave(record.engine.settings, stage);
-        nowNs += START_SECONDS * 1e9;
-        const opsPerSec = speed * factor * Math.exp(luck[i]! + noise(random));
+        nowNs += TRIAL_SECONDS * 1e9;
+        const opsPerSec = speed * factor * Math.exp(loadOffsets[i]! + noise(random));
         const stats = { ...row.stats, diskBytes };
         const rows = new Map([["mix", { ...ROW, opsPerSec, ...row, stats }]]);
         if (failure === undefined) record.starts.push({ rows });
@@ -93,7 +93,7 @@ async function trialIn(world: World) {
     return use({
       records,
       load: async () => {},
-      estimateRoundMs: () => 1000 * START_SECONDS * records.length,
+      estimateRoundMs: () => 1000 * TRIAL_SECONDS * records.length,
       runRounds: async (rule) => {
         await scheduler.run({ rule, planRound: () => [], onRound: runRound });
       },
@@ -101,50 +101,59 @@ async function trialIn(world: World) {
   };
   const tuning = await tune({
     base: { name: "e", engine: "e", settings: {} },
-    profiles: Object.entries(world.profiles).map(([name, settings]) => {
+    profiles: Object.entries(scenario.profiles).map(([name, settings]) => {
       return { name, why: `${name} may help`, settings };
     }),
     workload: "mix",
-    wishes: need === undefined ? [] : (parseRequirements(need) as Requirement[]),
-    seconds: world.seconds ?? 120,
+    requirements: need === undefined ? [] : (parseRequirements(need) as Requirement[]),
+    seconds: scenario.seconds ?? 120,
     signal: stop.signal,
     withStores,
   });
   return { tuning: tuning!, loads };
 }
 
-const EIGHT = Object.fromEntries([..."abcdefgh"].map((name) => [name, { [name]: true }]));
+const EIGHT_PROFILES = Object.fromEntries([..."abcdefgh"].map((name) => [name, { [name]: true }]));
 
 /** Returns a behaviour whose speed is the product of the factors of all settings that are set. */
-function byFactors(factors: Readonly<Record<string, number>>): World["behave"] {
+function createSpeedModel(factors: Readonly<Record<string, number>>): Scenario["behave"] {
   return (settings) => {
     return { factor: Object.keys(settings).reduce((all, name) => all * (factors[name] ?? 1), 1) };
   };
 }
 
 /** The noise between trials on a quiet machine and on a noisy one (docs/choosing-settings.md). */
-const [CALM, ROUGH] = [0.08, 0.2];
+const [QUIET, NOISY] = [0.08, 0.2];
 
-async function answersOf(trials: number, deviation: number, gain: number, seconds = 120) {
-  const noises = { noise: normal(deviation), loadNoise: normal(0.01) };
-  const world = { ...noises, profiles: EIGHT, behave: byFactors({ c: gain }), seconds };
+async function simulateTunings(count: number, deviation: number, gain: number, seconds = 120) {
+  const noises = { noise: createNormalNoise(deviation), loadNoise: createNormalNoise(0.01) };
+  const scenario = {
+    ...noises,
+    profiles: EIGHT_PROFILES,
+    behave: createSpeedModel({ c: gain }),
+    seconds,
+  };
   const all = [];
-  for (let seed = 1; seed <= trials; seed++) all.push((await trialIn({ ...world, seed })).tuning);
+  for (let seed = 1; seed <= count; seed++)
+    all.push((await simulateTuning({ ...scenario, seed })).tuning);
   return all;
 }
 
-function shareOf(answers: readonly Tuning[], isCounted: (profiles: readonly string[]) => boolean) {
+function computeFraction(
+  answers: readonly Tuning[],
+  isCounted: (profiles: readonly string[]) => boolean,
+) {
   return (
     answers.filter((tuning) => isCounted(getChosenCandidate(tuning).profiles)).length /
     answers.length
   );
 }
 
-test.each([CALM, ROUGH])(
+test.each([QUIET, NOISY])(
   "noise %f: at most 1 % of tunings pick a no-op profile",
   async (deviation) => {
-    const answers = await answersOf(500, deviation, 1);
-    expect(shareOf(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
+    const answers = await simulateTunings(500, deviation, 1);
+    expect(computeFraction(answers, ({ length }) => length > 0)).toBeLessThanOrEqual(0.01);
     // Without the confirmation stage, most tunings would pick one.
     const lucky = answers.filter(({ tried }) => {
       return tried.candidates.some(({ gain }) => (gain?.ratio ?? 1) > 1.05);
@@ -154,28 +163,30 @@ test.each([CALM, ROUGH])(
 );
 
 test("a quiet machine finds a true 15 % gain in 80 % of tunings, in the default time", async () => {
-  const answers = await answersOf(500, CALM, 1.15);
-  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
-  expect(shareOf(answers, (names) => names.some((name) => name !== "c"))).toBeLessThanOrEqual(0.01);
+  const answers = await simulateTunings(500, QUIET, 1.15);
+  expect(computeFraction(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
+  expect(
+    computeFraction(answers, (names) => names.some((name) => name !== "c")),
+  ).toBeLessThanOrEqual(0.01);
   expect(new Set(answers.map(({ tried }) => tried.choice.starts))).toEqual(new Set([4]));
   const proofs = answers.map(({ proof }) => proof?.choice.starts ?? 0);
   expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_ROUNDS_MAX);
 });
 
 test("a noisy machine finds it as often in the time that the first answer suggests", async () => {
-  const first = await answersOf(100, ROUGH, 1.15);
-  const named = first.flatMap(
+  const first = await simulateTunings(100, NOISY, 1.15);
+  const suggestedSeconds = first.flatMap(
     (tuning) => /--seconds (\d+)/.exec(formatTuningAnswer(tuning))?.[1] ?? [],
   );
-  expect(named.length).toBeGreaterThan(50);
-  const seconds = named.map(Number).sort((a, b) => a - b)[named.length >> 1]!;
-  const answers = await answersOf(200, ROUGH, 1.15, seconds);
-  expect(shareOf(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
+  expect(suggestedSeconds.length).toBeGreaterThan(50);
+  const seconds = suggestedSeconds.map(Number).sort((a, b) => a - b)[suggestedSeconds.length >> 1]!;
+  const answers = await simulateTunings(200, NOISY, 1.15, seconds);
+  expect(computeFraction(answers, (names) => names.includes("c"))).toBeGreaterThanOrEqual(0.8);
 });
 
 test("winning profiles are combined and reloaded; in a conflict the faster one wins", async () => {
   const profiles = { a: { x: 1 }, b: { x: 2 }, c: { y: 1 }, same: { zBytes: 3072 } };
-  const { tuning, loads } = await trialIn({
+  const { tuning, loads } = await simulateTuning({
     profiles,
     behave: ({ x = 0, y }) => {
       return { factor: [1, 1.3, 1.5][Number(x)]! * (y ? 1.2 : 1), diskBytes: y ? 3072 : 2048 };
@@ -197,10 +208,10 @@ test("winning profiles are combined and reloaded; in a conflict the faster one w
 });
 
 test("a lead that freshly loaded stores do not reproduce is not recommended", async () => {
-  const { tuning } = await trialIn({
-    profiles: EIGHT,
+  const { tuning } = await simulateTuning({
+    profiles: EIGHT_PROFILES,
     behave: ({ a }, stage) => ({ factor: a && stage === "profiles" ? 2 : 1 }),
-    noise: normal(0.001),
+    noise: createNormalNoise(0.001),
   });
   expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["as-good", {}]);
   expect(formatTuningAnswer(tuning)).toMatch(
@@ -209,35 +220,42 @@ test("a lead that freshly loaded stores do not reproduce is not recommended", as
 });
 
 test("a certain gain below 5 % does not count, and slower profiles are not retested", async () => {
-  const one = { a: { a: true } };
-  const small = await trialIn({
-    profiles: one,
-    behave: byFactors({ a: 1.02 }),
-    noise: normal(1e-4),
+  const singleProfile = { a: { a: true } };
+  const small = await simulateTuning({
+    profiles: singleProfile,
+    behave: createSpeedModel({ a: 1.02 }),
+    noise: createNormalNoise(1e-4),
   });
   expect(formatTuningAnswer(small.tuning)).toMatch(
     /^Keep the defaults: no profile is 5 % faster\. .* 1\.02 times/,
   );
-  const slow = await trialIn({ profiles: one, behave: byFactors({ a: 0.5 }) });
+  const slow = await simulateTuning({
+    profiles: singleProfile,
+    behave: createSpeedModel({ a: 0.5 }),
+  });
   expect([slow.tuning.verdict, slow.loads.length]).toEqual(["as-good", 1]);
   expect([small.tuning, slow.tuning].map(findOutcome)).toEqual(["no-gain", "no-gain"]);
 });
 
 test("a wide interval is inconclusive, and the answer suggests a longer run", async () => {
-  const world = { profiles: { a: { a: true } }, behave: byFactors({}), noise: normal(ROUGH) };
-  const { tuning } = await trialIn(world);
+  const scenario = {
+    profiles: { a: { a: true } },
+    behave: createSpeedModel({}),
+    noise: createNormalNoise(NOISY),
+  };
+  const { tuning } = await simulateTuning(scenario);
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "inconclusive"]);
   expect(formatTuningAnswer(tuning)).toMatch(/^Inconclusive: .* --seconds \d+\. .* trials of each/);
   expect(formatTuningCells(tuning)[0]).toBe("inconclusive");
 });
 
 test("a confirmation stage without a gain does not rule out the other profiles", async () => {
-  let starts = 0;
-  const { tuning } = await trialIn({
+  let rounds = 0;
+  const { tuning } = await simulateTuning({
     profiles: { a: { a: true }, b: { b: true } },
-    noise: normal(0.001),
+    noise: createNormalNoise(0.001),
     behave: ({ a, b }, stage) => {
-      if (b) return { factor: ++starts % 2 === 0 ? 1.08 : 0.96 };
+      if (b) return { factor: ++rounds % 2 === 0 ? 1.08 : 0.96 };
       return { factor: a && stage === "profiles" ? 2 : 1 };
     },
   });
@@ -247,7 +265,11 @@ test("a confirmation stage without a gain does not rule out the other profiles",
 
 test("if every profile is excluded, the answer claims nothing about their speed", async () => {
   const behave = ({ a }: Settings) => (a ? { factor: 3, diskBytes: 5000 } : {});
-  const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave, need: "disk < 2 kB" });
+  const { tuning } = await simulateTuning({
+    profiles: { a: { a: true } },
+    behave,
+    need: "disk < 2 kB",
+  });
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
   expect(formatTuningAnswer(tuning)).toBe("Keep the defaults. No profile remains to compare.");
 });
@@ -258,8 +280,8 @@ test.each<[string, Behaviour]>([
   ["it runs at a different durability", { factor: 3, stats: { durability: "group" } }],
   ["it does not meet disk < 2 kB", { factor: 3, diskBytes: 5000 }],
 ])("a profile is excluded with the reason: %s", async (reason, behaviour) => {
-  const { tuning } = await trialIn({
-    profiles: EIGHT,
+  const { tuning } = await simulateTuning({
+    profiles: EIGHT_PROFILES,
     need: "disk < 2 kB",
     behave: ({ a, b }) => (a ? behaviour : { factor: b ? 1.5 : 1 }),
   });
@@ -274,7 +296,7 @@ test("a profile is excluded if its files keep growing, not if they are just larg
     grownBytes += 200;
     return { factor: 3, diskBytes: grownBytes };
   };
-  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  const { tuning } = await simulateTuning({ profiles: EIGHT_PROFILES, behave });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
   expect(formatTuning(tuning, [])).toContain("ruled out: it defers work: its files grew");
 });
@@ -282,21 +304,23 @@ test("a profile is excluded if its files keep growing, not if they are just larg
 test("profiles are ranked by throughput including compactions", async () => {
   const settled = { ms: 1000, opsPerSec: 100 };
   const behave = ({ a }: Settings) => (a ? { factor: 3, settled } : {});
-  expect((await trialIn({ profiles: { a: { a: true } }, behave })).tuning.verdict).toBe("as-good");
+  expect((await simulateTuning({ profiles: { a: { a: true } }, behave })).tuning.verdict).toBe(
+    "as-good",
+  );
 });
 
 test("if the winning profiles fail in combination, the fastest one is chosen", async () => {
-  const { tuning } = await trialIn({
-    profiles: EIGHT,
-    behave: (given) =>
-      given.a && given.b ? { failure: "no" } : byFactors({ a: 2, b: 3 })(given, ""),
+  const { tuning } = await simulateTuning({
+    profiles: EIGHT_PROFILES,
+    behave: (settings) =>
+      settings.a && settings.b ? { failure: "no" } : createSpeedModel({ a: 2, b: 3 })(settings, ""),
   });
   expect(getChosenCandidate(tuning).settings).toEqual({ b: true });
 });
 
 test("if the defaults violate a limit, a slower profile that meets it is recommended", async () => {
-  const { tuning } = await trialIn({
-    profiles: EIGHT,
+  const { tuning } = await simulateTuning({
+    profiles: EIGHT_PROFILES,
     need: "disk < 2 kB",
     behave: ({ a }) => (a ? { factor: 0.8 } : { diskBytes: 5000 }),
   });
@@ -307,7 +331,7 @@ test("if the defaults violate a limit, a slower profile that meets it is recomme
 
 test("there is no recommendation if no profile could be measured", async () => {
   const behave = ({ a }: Settings) => (a ? { failure: "it cannot be opened" } : {});
-  const { tuning } = await trialIn({ profiles: { a: { a: true } }, behave });
+  const { tuning } = await simulateTuning({ profiles: { a: { a: true } }, behave });
   expect(formatTuningAnswer(tuning)).toBe(
     "No recommendation: no profile could be compared with the defaults.",
   );
@@ -315,20 +339,28 @@ test("there is no recommendation if no profile could be measured", async () => {
 
 test("there is no recommendation if the defaults fail", async () => {
   const behave = ({ a }: Settings) => (a ? {} : { failure: "out of memory" });
-  const { tuning } = await trialIn({ profiles: EIGHT, behave });
+  const { tuning } = await simulateTuning({ profiles: EIGHT_PROFILES, behave });
   expect(formatTuningAnswer(tuning)).toBe("No recommendation: the defaults failed: out of memory");
 });
 
 test.each([3, 7])(
   "Ctrl-C in round %i reports the results so far as unconfirmed",
   async (interruptAt) => {
-    const { tuning } = await trialIn({ profiles: EIGHT, behave: byFactors({ a: 2 }), interruptAt });
+    const { tuning } = await simulateTuning({
+      profiles: EIGHT_PROFILES,
+      behave: createSpeedModel({ a: 2 }),
+      interruptAt,
+    });
     expect([tuning.verdict, getChosenCandidate(tuning).settings]).toEqual(["not-proved", {}]);
     expect(formatTuningAnswer(tuning)).toMatch(/^Not confirmed.* profile a was \d/);
   },
 );
 
 test("Ctrl-C before the second round has ended yields no result", async () => {
-  const { tuning } = await trialIn({ profiles: EIGHT, behave: () => ({}), interruptAt: 2 });
+  const { tuning } = await simulateTuning({
+    profiles: EIGHT_PROFILES,
+    behave: () => ({}),
+    interruptAt: 2,
+  });
   expect(tuning).toBeUndefined();
 });

@@ -12,14 +12,17 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { buildClaimRows } from "../../../../reports/text/claim-text.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-interface Asked {
+interface RowIdentity {
   readonly engine?: string;
   readonly benchmark?: string;
   readonly run?: number;
   readonly factors?: Record<string, string | number>;
 }
 
-function rowOf({ engine = "lsm", benchmark = "workloada", run = 1, factors }: Asked, more: object) {
+function createRow(
+  { engine = "lsm", benchmark = "workloada", run = 1, factors }: RowIdentity,
+  more: object,
+) {
   return {
     engine,
     benchmark,
@@ -39,22 +42,25 @@ function rowOf({ engine = "lsm", benchmark = "workloada", run = 1, factors }: As
 }
 
 /** Creates three runs per engine at the given rate, which vary by 0.1 %. */
-function rowsOf(rates: Readonly<Record<string, number>>, more: Omit<Asked, "engine"> = {}): Row[] {
+function createRows(
+  rates: Readonly<Record<string, number>>,
+  more: Omit<RowIdentity, "engine"> = {},
+): Row[] {
   return Object.entries(rates).flatMap(([engine, rate]) =>
     [1, 2, 3].map((run) => {
       const part = (run + engine.length) % 2;
-      return rowOf({ ...more, engine, run }, { opsPerSec: rate * (1 + 0.001 * part) });
+      return createRow({ ...more, engine, run }, { opsPerSec: rate * (1 + 0.001 * part) });
     }),
   );
 }
 
 /** Evaluates claims against a plain list of rows. */
-function judged(given: readonly GivenClaim[], rows: readonly Row[]) {
+function evaluateRows(given: readonly GivenClaim[], rows: readonly Row[]) {
   return evaluateClaims(given, groupIntoCells(rows));
 }
 
-function verdictOf(claim: string, rows: readonly Row[]) {
-  return judged([{ claim }], rows)[0]!.verdict;
+function evaluateVerdict(claim: string, rows: readonly Row[]) {
+  return evaluateRows([{ claim }], rows)[0]!.verdict;
 }
 
 test.each([
@@ -70,32 +76,35 @@ test.each([
   ["lmdb opsPerSec is highest over engine", "fails"],
   ["lmdb opsPerSec is lowest over engine", "holds"],
 ])("%s: %s", (claim, verdict) => {
-  expect(verdictOf(claim, rowsOf({ lsm: 2000, lmdb: 1000 }))).toBe(verdict);
+  expect(evaluateVerdict(claim, createRows({ lsm: 2000, lmdb: 1000 }))).toBe(verdict);
 });
 
 test("a claim is checked for each value of a setting that neither side names", () => {
   const rows = [100, 1024].flatMap((valueBytes) =>
-    rowsOf({ lsm: 2000, lmdb: valueBytes }, { factors: { valueBytes } }),
+    createRows({ lsm: 2000, lmdb: valueBytes }, { factors: { valueBytes } }),
   );
-  const [all] = judged([{ claim: "lsm opsPerSec > 5x lmdb" }], rows);
+  const [all] = evaluateRows([{ claim: "lsm opsPerSec > 5x lmdb" }], rows);
   expect(all).toMatchObject({ verdict: "fails", unit: "times" });
   expect(all!.cases!.map(({ setting, verdict }) => [setting, verdict])).toEqual([
     ["valueBytes 100", "holds"],
     ["valueBytes 1024", "fails"],
   ]);
-  expect(verdictOf("value=100 lsm opsPerSec > 5x lmdb", rows)).toBe("holds");
+  expect(evaluateVerdict("value=100 lsm opsPerSec > 5x lmdb", rows)).toBe("holds");
 });
 
 test("two entries of an engine are compared by name, whatever their settings", () => {
-  const of = (engine: string, rate: number, tiered: string) => {
-    return rowsOf({ [engine]: rate }, { factors: { "lsm.tiered": tiered } });
+  const createEntryRows = (engine: string, rate: number, tiered: string) => {
+    return createRows({ [engine]: rate }, { factors: { "lsm.tiered": tiered } });
   };
-  const rows = [...of("leveled", 1000, "false"), ...of("tiered", 3000, "true")];
-  expect(verdictOf("engine=tiered opsPerSec > 2x leveled", rows)).toBe("holds");
-  expect(verdictOf("leveled opsPerSec is highest over engine", rows)).toBe("fails");
+  const rows = [
+    ...createEntryRows("leveled", 1000, "false"),
+    ...createEntryRows("tiered", 3000, "true"),
+  ];
+  expect(evaluateVerdict("engine=tiered opsPerSec > 2x leveled", rows)).toBe("holds");
+  expect(evaluateVerdict("leveled opsPerSec is highest over engine", rows)).toBe("fails");
   // If both entries have the same value of a setting, only the rows with that value are compared.
-  const more = [...rows, ...of("leveled", 2000, "true")];
-  expect(verdictOf("engine=tiered opsPerSec > 2x leveled", more)).toBe("fails");
+  const more = [...rows, ...createEntryRows("leveled", 2000, "true")];
+  expect(evaluateVerdict("engine=tiered opsPerSec > 2x leveled", more)).toBe("fails");
 });
 
 test.each([
@@ -106,15 +115,19 @@ test.each([
   ["rises", [100, 200, 300], "holds"],
   ["rises", [300, 200, 100], "fails"],
 ])("opsPerSec %s along %j: %s", (direction, rates, verdict) => {
-  const rows = rates.flatMap((rate, i) => rowsOf({ lsm: rate }, { factors: { clients: 2 ** i } }));
-  expect(verdictOf(`opsPerSec ${direction} with clients`, rows)).toBe(verdict);
+  const rows = rates.flatMap((rate, i) =>
+    createRows({ lsm: rate }, { factors: { clients: 2 ** i } }),
+  );
+  expect(evaluateVerdict(`opsPerSec ${direction} with clients`, rows)).toBe(verdict);
 });
 
 test("a single run decides nothing, unless it is simulated and compared to a number", () => {
-  const rows = ["lsm", "lmdb"].map((engine, i) => rowOf({ engine }, { opsPerSec: 1000 * (i + 1) }));
+  const rows = ["lsm", "lmdb"].map((engine, i) =>
+    createRow({ engine }, { opsPerSec: 1000 * (i + 1) }),
+  );
   const virtual = rows.map((row) => ({ ...row, target: "sim" }));
   const claims = [{ claim: "lmdb opsPerSec > lsm" }, { claim: "lmdb opsPerSec > 1500" }];
-  expect(judged(claims, rows)).toMatchObject([
+  expect(evaluateRows(claims, rows)).toMatchObject([
     {
       verdict: "undecided",
       measured: 2,
@@ -122,7 +135,7 @@ test("a single run decides nothing, unless it is simulated and compared to a num
     },
     { verdict: "undecided", measured: 2000 },
   ]);
-  expect(judged(claims, virtual)).toMatchObject([
+  expect(evaluateRows(claims, virtual)).toMatchObject([
     { verdict: "undecided", reason: "a single seed cannot show the noise; add repeats" },
     { verdict: "holds", reason: "with this seed" },
   ]);
@@ -131,7 +144,7 @@ test("a single run decides nothing, unless it is simulated and compared to a num
 /** Creates three identical runs per engine, as virtual time with a fixed latency would. */
 function makeExactRows(rates: Readonly<Record<string, number>>, more: object = {}): Row[] {
   return Object.entries(rates).flatMap(([engine, opsPerSec]) => {
-    return [1, 2, 3].map((run) => rowOf({ engine, run }, { opsPerSec, ...more }));
+    return [1, 2, 3].map((run) => createRow({ engine, run }, { opsPerSec, ...more }));
   });
 }
 
@@ -144,13 +157,15 @@ test.each([
   ["lsm opsPerSec is highest over engine", "fails"],
   ["lmdb opsPerSec is lowest over engine", "holds"],
 ])("exactly at its bound, %s: %s", (claim, verdict) => {
-  expect(verdictOf(claim, makeExactRows({ lsm: 3000, twin: 3000, lmdb: 1000 }))).toBe(verdict);
+  expect(evaluateVerdict(claim, makeExactRows({ lsm: 3000, twin: 3000, lmdb: 1000 }))).toBe(
+    verdict,
+  );
 });
 
 test("a flat line neither rises nor falls", () => {
   const rows = [1, 2].flatMap((clients) => makeExactRows({ lsm: 7 }, { factors: { clients } }));
-  expect(verdictOf("opsPerSec rises with clients", rows)).toBe("fails");
-  expect(verdictOf("opsPerSec falls with clients", rows)).toBe("fails");
+  expect(evaluateVerdict("opsPerSec rises with clients", rows)).toBe("fails");
+  expect(evaluateVerdict("opsPerSec falls with clients", rows)).toBe("fails");
 });
 
 test.each([
@@ -167,56 +182,56 @@ test.each([
     return [0, events, 0].map((count, i) => {
       const staleness = { reads: 500, staleReads: count, writes: 500, gone: count };
       const errors = claim.startsWith("errors") ? count : 0;
-      return rowOf({ run: i + 1 }, { staleness, errors, stats: { stalls: count } });
+      return createRow({ run: i + 1 }, { staleness, errors, stats: { stalls: count } });
     });
   };
-  expect([verdictOf(claim, rows(0)), verdictOf(claim, rows(1))]).toEqual([never, once]);
+  expect([evaluateVerdict(claim, rows(0)), evaluateVerdict(claim, rows(1))]).toEqual([never, once]);
 });
 
 test("a claim of zero events shows the upper bound, and `< 0` adds a warning", () => {
-  const rows = [rowOf({}, { staleness: { reads: 1000, staleReads: 0 } })];
-  expect(judged([{ claim: "staleReads < 0" }], rows).flatMap(buildClaimRows)).toEqual([
+  const rows = [createRow({}, { staleness: { reads: 1000, staleReads: 0 } })];
+  expect(evaluateRows([{ claim: "staleReads < 0" }], rows).flatMap(buildClaimRows)).toEqual([
     ["staleReads < 0", "holds", "0 % (0 % to 0.38 %); none of 1,000", ""],
     ["  warning", "", "the value cannot be below 0, so the claim is interpreted as `= 0`", ""],
   ]);
 });
 
 test("lost writes include earlier ones, and are undecided if records were not read", () => {
-  const verdictWith = (more: object) => {
+  const evaluateWith = (more: object) => {
     const staleness = { writes: 500, gone: 0, ...more };
-    return verdictOf("lostWrites = 0", [rowOf({}, { staleness })]);
+    return evaluateVerdict("lostWrites = 0", [createRow({}, { staleness })]);
   };
-  const verdicts = [{}, { goneEarlier: 2 }, { unread: 3 }].map(verdictWith);
+  const verdicts = [{}, { goneEarlier: 2 }, { unread: 3 }].map(evaluateWith);
   expect(verdicts).toEqual(["holds", "fails", "undecided"]);
 });
 
 test("reads are not treated as independent samples if the runs disagree", () => {
   const rows = (...counts: number[]) => {
     return counts.map((staleReads, i) => {
-      return rowOf({ run: i + 1 }, { staleness: { reads: 10_000, staleReads } });
+      return createRow({ run: i + 1 }, { staleness: { reads: 10_000, staleReads } });
     });
   };
-  expect(verdictOf("staleReads < 21 %", rows(1990, 2010, 2000))).toBe("holds");
-  expect(verdictOf("staleReads < 21 %", rows(1000, 3000, 2000))).toBe("undecided");
+  expect(evaluateVerdict("staleReads < 21 %", rows(1990, 2010, 2000))).toBe("holds");
+  expect(evaluateVerdict("staleReads < 21 %", rows(1000, 3000, 2000))).toBe("undecided");
 });
 
 test("a ratio to a value that is always zero survives a JSON round trip", () => {
   const rows = [0, 50].flatMap((errors) => {
-    return [1, 2, 3].map((run) => rowOf({ engine: `e${errors}`, run }, { errors }));
+    return [1, 2, 3].map((run) => createRow({ engine: `e${errors}`, run }, { errors }));
   });
-  const [claim] = JSON.parse(JSON.stringify(judged([{ claim: "e50 errors > e0" }], rows)));
+  const [claim] = JSON.parse(JSON.stringify(evaluateRows([{ claim: "e50 errors > e0" }], rows)));
   expect(buildClaimRows(claimSchema.parse(claim))).toEqual([
     ["e50 errors > e0", "holds", "infinity", ""],
   ]);
 });
 
 test("a throughput claim warns if including compactions changes its verdict", () => {
-  const rows = rowsOf({ lazy: 10_000, eager: 1000 }).map((row) => {
+  const rows = createRows({ lazy: 10_000, eager: 1000 }).map((row) => {
     const opsPerSec = row.engine === "lazy" ? row.opsPerSec / 40 : row.opsPerSec;
     return { ...row, settled: { ms: 1, opsPerSec } };
   });
   const given = ["lazy opsPerSec > eager", "lazy settledOpsPerSec > eager", "lazy opsPerSec > 9"];
-  const [busy, settled, both] = judged(
+  const [busy, settled, both] = evaluateRows(
     given.map((claim) => ({ claim })),
     rows,
   );
@@ -232,10 +247,10 @@ test("a throughput claim warns if including compactions changes its verdict", ()
 });
 
 test("a claim about an engine that found no keys is undecided", () => {
-  const rows = rowsOf({ blind: 139_000, a: 1000 }).map((row) => {
+  const rows = createRows({ blind: 139_000, a: 1000 }).map((row) => {
     return row.engine === "blind" ? { ...row, incomparable: "it found 0 keys" } : row;
   });
-  expect(judged([{ claim: "blind opsPerSec > 2x a" }], rows)).toMatchObject([
+  expect(evaluateRows([{ claim: "blind opsPerSec > 2x a" }], rows)).toMatchObject([
     { verdict: "undecided", reason: "not comparable: it found 0 keys" },
   ]);
 });
@@ -246,59 +261,69 @@ test("a claim over several settings shows their range and worst case, in any ord
     return makeExactRows(rates, { factors: { valueBytes } });
   });
   const given = [{ claim: "lsm opsPerSec > lmdb" }];
-  const [claim] = judged(given, rows);
-  expect(judged(given, rows.toReversed())).toEqual([claim]);
+  const [claim] = evaluateRows(given, rows);
+  expect(evaluateRows(given, rows.toReversed())).toEqual([claim]);
   expect(claim!.cases!.map(({ setting }) => setting.split(" ")[1])).toEqual(["20", "100", "1000"]);
   expect(buildClaimRows(claim!)[0]![2]).toBe("2.00x to 4.00x; worst with valueBytes 100: 2.00x");
 });
 
 test("an undecided claim states how many runs would decide it", () => {
   const rows = [1000, 1300, 1050].flatMap((opsPerSec, i) => [
-    rowOf({ run: i + 1 }, { opsPerSec }),
-    rowOf({ engine: "lmdb", run: i + 1 }, {}),
+    createRow({ run: i + 1 }, { opsPerSec }),
+    createRow({ engine: "lmdb", run: i + 1 }, {}),
   ]);
   const given = [{ claim: "lsm opsPerSec > lmdb" }, { claim: "lsm opsPerSec < 1.4x lmdb" }];
-  expect(judged(given, rows).map(({ reason }) => reason)).toEqual([
+  expect(evaluateRows(given, rows).map(({ reason }) => reason)).toEqual([
     "about 20 runs of each would decide",
     "about 6 runs of each would decide",
   ]);
 });
 
 test("deterministic settings do not narrow the interval of a setting that varies", () => {
-  const rowsWith = (tokens: number, spreads: readonly number[]) => {
+  const createPlacementRows = (tokens: number, spreads: readonly number[]) => {
     return spreads.map((spread, i) => {
-      const about = { engine: "computed", benchmark: "placement", run: i + 1, factors: { tokens } };
-      return rowOf(about, { target: "computed", figures: { spread } });
+      const identity = {
+        engine: "computed",
+        benchmark: "placement",
+        run: i + 1,
+        factors: { tokens },
+      };
+      return createRow(identity, { target: "computed", figures: { spread } });
     });
   };
-  const varying = rowsWith(1, [0.8, 1.2, 0.9, 1.1]);
-  const certain = [2, 3, 4, 5, 6, 7, 8, 9].flatMap((tokens) => rowsWith(tokens, [1, 1, 1, 1]));
+  const varying = createPlacementRows(1, [0.8, 1.2, 0.9, 1.1]);
+  const certain = [2, 3, 4, 5, 6, 7, 8, 9].flatMap((tokens) =>
+    createPlacementRows(tokens, [1, 1, 1, 1]),
+  );
   const claim = "tokens=1 spread within 25 % of 100 %";
-  const alone = judged([{ claim }], varying)[0]!;
+  const alone = evaluateRows([{ claim }], varying)[0]!;
   expect(alone.verdict).toBe("undecided");
-  expect(judged([{ claim }], [...varying, ...certain])[0]).toEqual(alone);
-  expect(verdictOf("tokens=9 spread within 1 % of 100 %", certain)).toBe("holds");
+  expect(evaluateRows([{ claim }], [...varying, ...certain])[0]).toEqual(alone);
+  expect(evaluateVerdict("tokens=9 spread within 1 % of 100 %", certain)).toBe("holds");
 });
 
 test("stale reads get an interval from their counts, and can be compared to a model", () => {
   const row = (staleReads: number, staleFraction: number) => {
     const staleness = { reads: 10_000, staleReads, predicted: { staleFraction, from: "lan" } };
-    return rowOf({}, { staleness });
+    return createRow({}, { staleness });
   };
   const claim = "staleReads within 2 points of predicted";
-  expect(verdictOf(claim, [row(1000, 0.1)])).toBe("holds");
-  expect(verdictOf(claim, [row(1000, 0.15)])).toBe("fails");
-  expect(verdictOf(claim, [row(1000, 0.12)])).toBe("undecided");
-  expect(verdictOf("staleReads < 12 %", [row(1000, 0)])).toBe("holds");
+  expect(evaluateVerdict(claim, [row(1000, 0.1)])).toBe("holds");
+  expect(evaluateVerdict(claim, [row(1000, 0.15)])).toBe("fails");
+  expect(evaluateVerdict(claim, [row(1000, 0.12)])).toBe("undecided");
+  expect(evaluateVerdict("staleReads < 12 %", [row(1000, 0)])).toBe("holds");
 });
 
 test("an amplification claim is undecided while compactions are behind", () => {
   const rows = (compactionDebtBytes: number) =>
     [1, 2, 3].map((run) => {
-      return rowOf({ run }, { stats: { writeAmplification: 5 + run / 1000, compactionDebtBytes } });
+      return createRow(
+        { run },
+        { stats: { writeAmplification: 5 + run / 1000, compactionDebtBytes } },
+      );
     });
-  expect(verdictOf("writeAmplification < 8", rows(0))).toBe("holds");
-  const [behind] = judged([{ claim: "writeAmplification < 8" }], rows(50_000));
+  expect(evaluateVerdict("writeAmplification < 8", rows(0))).toBe("holds");
+  const [behind] = evaluateRows([{ claim: "writeAmplification < 8" }], rows(50_000));
   expect(behind).toMatchObject({ verdict: "undecided", reason: "compactions were behind" });
 });
 
@@ -306,9 +331,12 @@ test("a setting without a prediction does not hide the advice to add repeats", (
   const rows = ["mine", "leveled"].map((policy) => {
     const stats = { bytesWritten: { table: 100, compaction: 400 } };
     const model = policy === "mine" ? { doesNotApply: "" } : { tableWriteAmplification: 5 };
-    return rowOf({ factors: { "lsm.compaction": policy } }, { stats, model });
+    return createRow({ factors: { "lsm.compaction": policy } }, { stats, model });
   });
-  const [claim] = judged([{ claim: "tableWriteAmplification within 20 % of predicted" }], rows);
+  const [claim] = evaluateRows(
+    [{ claim: "tableWriteAmplification within 20 % of predicted" }],
+    rows,
+  );
   expect(claim!.reason).toBe("a single run cannot show the noise; add repeats");
   expect(buildClaimRows(claim!).map(([, , text]) => text)).toEqual([
     `5.00x; worst with lsm.compaction leveled: 5.00x; ${claim!.reason}`,
@@ -318,14 +346,14 @@ test("a setting without a prediction does not hide the advice to add repeats", (
 });
 
 test("a run that failed or was cut short leaves a claim undecided, with the reason", () => {
-  const rows = rowsOf({ lsm: 2000, lmdb: 1000 });
+  const rows = createRows({ lsm: 2000, lmdb: 1000 });
   const [first, ...others] = rows as [Row, ...Row[]];
   const claim = "lsm opsPerSec > lmdb";
-  const reasonWith = (more: Partial<Row>) => {
-    return judged([{ claim }], [{ ...first, ...more }, ...others])[0]!.reason;
+  const getReasonWith = (more: Partial<Row>) => {
+    return evaluateRows([{ claim }], [{ ...first, ...more }, ...others])[0]!.reason;
   };
-  expect(reasonWith({ failure: "disk full" })).toBe("run 1 failed: disk full");
-  expect(reasonWith({ partial: true })).toBe("interrupted");
+  expect(getReasonWith({ failure: "disk full" })).toBe("run 1 failed: disk full");
+  expect(getReasonWith({ partial: true })).toBe("interrupted");
 });
 
 test.each([
@@ -349,20 +377,20 @@ test.each([
   ["opsPerSec rises with engine", "a trend requires at least two numeric values of engine"],
   ["p99 within 3 % of predicted", "p99 has no prediction model"],
 ])("rejects %s: %s", (claim, message) => {
-  expect(() => judged([{ claim }], rowsOf({ lsm: 2000, lmdb: 1000 }))).toThrow(message);
+  expect(() => evaluateRows([{ claim }], createRows({ lsm: 2000, lmdb: 1000 }))).toThrow(message);
 });
 
 test("a word that matches two settings is rejected with an error that lists both", () => {
   const factors = { "lsm.mode": "fast", "rocksdb.mode": "fast" };
-  const rows = [rowOf({ factors }, {})];
-  expect(() => judged([{ claim: "fast opsPerSec > 5" }], rows)).toThrow(
+  const rows = [createRow({ factors }, {})];
+  expect(() => evaluateRows([{ claim: "fast opsPerSec > 5" }], rows)).toThrow(
     '"fast" is ambiguous; use lsm.mode=fast or rocksdb.mode=fast',
   );
 });
 
 /** The relative standard deviation between runs, for each engine. */
-const EVEN = { a: 0.05, b: 0.05, c: 0.05, d: 0.05 };
-const UNEVEN = { a: 0.1, b: 0.1, c: 0.02, d: 0.02, e: 0.02, f: 0.02, g: 0.02, h: 0.02 };
+const EQUAL_NOISE = { a: 0.05, b: 0.05, c: 0.05, d: 0.05 };
+const UNEQUAL_NOISE = { a: 0.1, b: 0.1, c: 0.02, d: 0.02, e: 0.02, f: 0.02, g: 0.02, h: 0.02 };
 
 /**
  * Simulates experiments in which the engines truly differ by `difference`. Returns the fraction of
@@ -379,29 +407,29 @@ function simulate(
     return Math.sqrt(-2 * Math.log(u)) * Math.cos(2 * Math.PI * v);
   };
   const claims = [{ claim: "a opsPerSec > b" }, { claim: "c opsPerSec < d" }];
-  const files = 400;
+  const experiments = 400;
   let [wrong, found] = [0, 0];
-  for (let file = 0; file < files; file++) {
+  for (let file = 0; file < experiments; file++) {
     // In some repeats, the machine is slower for all engines.
     const slower = Array.from({ length: repeats }, () => 0.1 * normal());
     const rows = Object.entries(deviations).flatMap(([engine, deviation]) =>
       slower.map((part, i) => {
         const level = engine === "a" || engine === "d" ? 1 + difference : 1;
         const opsPerSec = 1000 * level * Math.exp(part + deviation * normal());
-        return rowOf({ engine, run: i + 1 }, { opsPerSec });
+        return createRow({ engine, run: i + 1 }, { opsPerSec });
       }),
     );
-    const verdicts = judged(claims, rows).map(({ verdict }) => verdict);
+    const verdicts = evaluateRows(claims, rows).map(({ verdict }) => verdict);
     if (verdicts.includes(difference === 0 ? "holds" : "fails")) wrong++;
     found += verdicts.filter((verdict) => verdict === "holds").length / claims.length;
   }
-  return { wrong: wrong / files, found: Math.round((20 * found) / files) / 20 };
+  return { wrong: wrong / experiments, found: Math.round((20 * found) / experiments) / 20 };
 }
 
 test("at most 5 % of experiments have a wrong verdict, and true differences are found", () => {
   const random = new Random(39);
   const table = [3, 5, 10].map((repeats) => {
-    const all = [0, 0.1, 0.2, 0.5].map((part) => simulate(EVEN, repeats, part, random));
+    const all = [0, 0.1, 0.2, 0.5].map((part) => simulate(EQUAL_NOISE, repeats, part, random));
     for (const { wrong } of all) expect(wrong).toBeLessThanOrEqual(0.05);
     return [repeats, ...all.slice(1).map(({ found }) => found)];
   });
@@ -417,7 +445,7 @@ test.each([3, 5, 10])(
   (repeats) => {
     const random = new Random(39);
     for (const difference of [0, 0.1, 0.2, 0.5]) {
-      const { wrong } = simulate(UNEVEN, repeats, difference, random);
+      const { wrong } = simulate(UNEQUAL_NOISE, repeats, difference, random);
       expect(wrong).toBeLessThanOrEqual(0.05);
     }
   },
@@ -429,8 +457,10 @@ test.each([
   ["lostWrites < 3", [7], "fails"],
   ["lostWrites < 3", [0], "undecided"],
 ])("a limit on events applies to each run: %s of %j %s", (claim, counts, verdict) => {
-  const rows = counts.map((gone, i) => rowOf({ run: i + 1 }, { staleness: { writes: 99, gone } }));
-  expect(verdictOf(claim, rows)).toBe(verdict);
+  const rows = counts.map((gone, i) =>
+    createRow({ run: i + 1 }, { staleness: { writes: 99, gone } }),
+  );
+  expect(evaluateVerdict(claim, rows)).toBe(verdict);
 });
 
 test.each([
@@ -444,7 +474,7 @@ test.each([
   const rows = Object.entries({ a: -10, b: -5 }).flatMap(([engine, delta]) => {
     return makeExactRows({ [engine]: 1000 }, { stats: { delta } });
   });
-  expect(verdictOf(claim, rows)).toBe(verdict);
+  expect(evaluateVerdict(claim, rows)).toBe(verdict);
 });
 
 test("a rerun fails if a claim holds that failed in the original", () => {

@@ -19,28 +19,30 @@ const ROW = { ...makeRow({ intervals: 2 }), stats: {} };
  */
 type Rates = Readonly<Record<string, number | readonly number[]>>;
 
-function makeRows(rates: Rates, over: (row: Row) => Partial<Row> = () => ({})): Row[] {
+function makeRows(rates: Rates, override: (row: Row) => Partial<Row> = () => ({})): Row[] {
   return Object.entries(rates).flatMap(([engine, rate], at) => {
     const wobble = [0, 1, 2].map((i) => 1 + 0.002 * ((i + at) % 3));
     const runs = typeof rate === "number" ? wobble.map((factor) => rate * factor) : rate;
     return runs.map((opsPerSec, i) => {
       const row = { ...ROW, engine, run: i + 1, opsPerSec };
-      return { ...row, ...over(row) };
+      return { ...row, ...override(row) };
     });
   });
 }
 
-function repeat(before: Rates | Row[], now: Rates | Row[]): Result {
-  const [original, rows] = [before, now].map((it) => (Array.isArray(it) ? it : makeRows(it)));
+function evaluateRerun(before: Rates | Row[], now: Rates | Row[]): Result {
+  const [original, rows] = [before, now].map((value) =>
+    Array.isArray(value) ? value : makeRows(value),
+  );
   return { ...makeResult(rows!), ...evaluateReproduction(makeResult(original!), rows!) };
 }
 
-const print = (result: Result) => formatClaimsTable(result).join("\n");
+const formatTable = (result: Result) => formatClaimsTable(result).join("\n");
 
 test("a reversed pair disagrees, although both entries still beat the slowest", () => {
-  const result = repeat({ a: 36_800, b: 1000, c: 100 }, { a: 1000, b: 23_300, c: 100 });
+  const result = evaluateRerun({ a: 36_800, b: 1000, c: 100 }, { a: 1000, b: 23_300, c: 100 });
   expect(result.agreement).toMatchObject({ outcome: "disagrees", counts: { disagrees: 1 } });
-  expect(print(result)).toMatch(
+  expect(formatTable(result)).toMatch(
     /^a \/ b .* disagrees +36\.8x \(.* to .*\), better +0\.04\d*x \(.* to .*\), worse$/m,
   );
   expect(result.claims).toMatchObject([{ verdict: "fails", holds: "here" }]);
@@ -60,11 +62,11 @@ test.each<[string, Rates, Rates, string | undefined]>([
   ["a large lead after a tie", { a: [90, 100, 120], b: 100 }, { a: 3000, b: 100 }, "changed"],
   ["a missing entry", { a: 400, b: 200, c: 100 }, { a: 400, b: 200 }, "inconclusive"],
 ])("the outcome for %s", (_, before, now, outcome) => {
-  expect(repeat(before, now).agreement!.outcome).toBe(outcome);
+  expect(evaluateRerun(before, now).agreement!.outcome).toBe(outcome);
 });
 
 test("an inconclusive pair states how many runs would decide it", () => {
-  const text = print(repeat({ a: 130, b: 100 }, { a: [90, 130, 170], b: 100 }));
+  const text = formatTable(evaluateRerun({ a: 130, b: 100 }, { a: [90, 130, 170], b: 100 }));
   expect(text).toMatch(/For the inconclusive pairs, about \d+ runs of each would decide/);
 });
 
@@ -72,7 +74,9 @@ test("entries that were not compared are listed with the reason", () => {
   const rates = { a: 800, b: 400, broken: 200, noisy: [300, 400, 560] };
   const now = makeRows({ ...rates, added: 50 }, (row) => ({ errors: +(row.engine === "broken") }));
   const once = makeRows({ a: [2], b: [1] }, () => ({ benchmark: "once" }));
-  const text = print(repeat([...makeRows({ ...rates, gone: 10 }), ...once], [...now, ...once]));
+  const text = formatTable(
+    evaluateRerun([...makeRows({ ...rates, gone: 10 }), ...once], [...now, ...once]),
+  );
   expect(text).toContain("(now: missing): gone in workloada.");
   expect(text).toContain("(now: 1 operations failed): broken in workloada.");
   expect(text).toContain("(in the original: missing): added in workloada.");
@@ -81,15 +85,17 @@ test("entries that were not compared are listed with the reason", () => {
 });
 
 test("entries are compared by the rate that ranks them in the report", () => {
-  const settle = (share: number) => {
+  const settle = (fraction: number) => {
     return makeRows({ lazy: 1000, eager: 100 }, ({ engine, opsPerSec }) => {
-      return { settled: { ms: 1, opsPerSec: engine === "lazy" ? share * opsPerSec : opsPerSec } };
+      return {
+        settled: { ms: 1, opsPerSec: engine === "lazy" ? fraction * opsPerSec : opsPerSec },
+      };
     });
   };
-  expect(repeat(settle(0.5), settle(0.02)).agreement!.pairs).toMatchObject([
+  expect(evaluateRerun(settle(0.5), settle(0.02)).agreement!.pairs).toMatchObject([
     { metric: "settledOpsPerSec", outcome: "disagrees" },
   ]);
-  expect(repeat({ lazy: 1000, eager: 100 }, settle(0.5)).agreement).toMatchObject({
+  expect(evaluateRerun({ lazy: 1000, eager: 100 }, settle(0.5)).agreement).toMatchObject({
     outcome: "inconclusive",
     notCompared: [{ reason: "now: ranked by settledOpsPerSec instead of opsPerSec" }],
   });
@@ -102,7 +108,7 @@ test("open-loop entries are compared by p99, where lower is better", () => {
       return { loop, opsPerSec: 100, latencyNs: { ...ROW.latencyNs!, p99: row.opsPerSec } };
     });
   };
-  const { agreement } = repeat(measure({ a: 900, b: 300 }), measure({ a: 300, b: 900 }));
+  const { agreement } = evaluateRerun(measure({ a: 900, b: 300 }), measure({ a: 300, b: 900 }));
   expect(agreement!.pairs).toMatchObject([
     { metric: "p99", a: "b", before: { verdict: "better" }, now: { verdict: "worse" } },
   ]);
@@ -110,7 +116,7 @@ test("open-loop entries are compared by p99, where lower is better", () => {
 
 test("the table for 200 entries fits on a screen, with the disagreeing pair first", () => {
   const rates = Object.fromEntries(Array.from({ length: 200 }, (_, i) => [`e${i}`, 1.3 ** i]));
-  const result = repeat(rates, { ...rates, e70: rates.e71!, e71: rates.e70! });
+  const result = evaluateRerun(rates, { ...rates, e70: rates.e71!, e71: rates.e70! });
   const lines = formatClaimsTable(result);
   expect(lines[1]).toMatch(/^e71 \/ e70 .* disagrees/);
   expect(lines.length).toBeLessThan(45);
@@ -129,7 +135,10 @@ test.each([
     return Array.from({ length: shape.workloads }, (_, workload) => {
       const drift = Array.from({ length: shape.runs }, () => drawFactor(0.2));
       const rates = Array.from({ length: shape.stores }, (_, i) => {
-        return [`s${i}`, drift.map((it) => 1000 * shape.step ** i * it * drawFactor(shape.noise))];
+        return [
+          `s${i}`,
+          drift.map((value) => 1000 * shape.step ** i * value * drawFactor(shape.noise)),
+        ];
       });
       return makeRows(Object.fromEntries(rates), () => ({ benchmark: `w${workload}` }));
     }).flat();
@@ -144,7 +153,7 @@ test.each([
 });
 
 test("the publish check detects an edited outcome, claim or value", () => {
-  const result = repeat({ a: 300, b: 100 }, { a: 100, b: 300 });
+  const result = evaluateRerun({ a: 300, b: 100 }, { a: 100, b: 300 });
   const agreement = result.agreement!;
   expect(checkAgreement(JSON.parse(JSON.stringify(result)))).toEqual([]);
   const claims = [{ ...result.claims![0]!, verdict: "holds" as const }];

@@ -20,8 +20,8 @@ test.each([
     "p99 < 5 ms within 10 %",
     { tokens: ["p99"], limit: { side: "below", value: 5 * NS }, minChange: 0.1 },
   ],
-])("a gate parses %s", (text, wanted) => {
-  expect(parseMetricRequest(text)).toEqual({ text, ...wanted });
+])("a gate parses %s", (text, expected) => {
+  expect(parseMetricRequest(text)).toEqual({ text, ...expected });
 });
 
 test.each([

@@ -7,7 +7,7 @@ import {
 import { parseExperiment } from "../../../../bench/spec/experiment-file.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
-import { planned } from "../../plan/plans.ts";
+import { planYamlLines } from "../../plan/plans.ts";
 
 test("a claim about an entry whose engine is not installed is undecided", async () => {
   const lines = [
@@ -15,7 +15,7 @@ test("a claim about an entry whose engine is not installed is undecided", async 
     "workload: workloada",
     "claims: [ours opsPerSec > theirs, ours opsPerSec > 1]",
   ];
-  const { runs } = await planned(...lines);
+  const { runs } = await planYamlLines(...lines);
   const experiment = parseExperiment(lines.join("\n"));
   const absent = [{ engine: "rocksdb", reason: "it is not installed" }];
   expect(checkClaims(experiment, runs, absent)).toContain("1 comparison:");
@@ -28,17 +28,17 @@ test("a claim about an entry whose engine is not installed is undecided", async 
 
 test("a stale-read claim about a standalone engine is rejected before it runs", async () => {
   const claim = "claims: [staleReads < 1 %]";
-  const planOf = async (...more: string[]) => {
+  const prepareCheck = async (...more: string[]) => {
     const lines = ["engine: memory", "workload: write-read", claim, ...more];
-    const { runs } = await planned(...lines);
+    const { runs } = await planYamlLines(...lines);
     return () => checkClaims(parseExperiment(lines.join("\n")), runs, []);
   };
-  expect(await planOf()).toThrow("a standalone engine has no staleReads");
-  expect(await planOf("target: sim")).not.toThrow();
+  expect(await prepareCheck()).toThrow("a standalone engine has no staleReads");
+  expect(await prepareCheck("target: sim")).not.toThrow();
 });
 
 /** Creates a result with one simulated run for each given number of stale reads. */
-function resultWith(...staleReads: readonly number[]) {
+function createResult(...staleReads: readonly number[]) {
   const rows = staleReads.map((stale, i) => ({
     engine: "memory",
     benchmark: "write-read",
@@ -58,17 +58,19 @@ function resultWith(...staleReads: readonly number[]) {
 }
 
 test("`run RESULT` detects stale reads where the original had none", () => {
-  const before = resultWith(0);
+  const before = createResult(0);
   expect(evaluateReproduction(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
-  expect(evaluateReproduction(before, resultWith(2000).rows).claims).toMatchObject([
+  expect(evaluateReproduction(before, createResult(2000).rows).claims).toMatchObject([
     { verdict: "fails" },
   ]);
 });
 
 test("`run RESULT` divides the error rate among all its comparisons", () => {
-  const widthOf = (result: ReturnType<typeof resultWith>) => {
+  const measureIntervalWidth = (result: ReturnType<typeof createResult>) => {
     const [low, high] = evaluateReproduction(result, result.rows).claims[0]!.interval!;
     return high - low;
   };
-  expect(widthOf(resultWith(500, 500, 500, 500))).toBeGreaterThan(1.2 * widthOf(resultWith(500)));
+  expect(measureIntervalWidth(createResult(500, 500, 500, 500))).toBeGreaterThan(
+    1.2 * measureIntervalWidth(createResult(500)),
+  );
 });

@@ -10,15 +10,19 @@ import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { MemoryDisk } from "../../../../engines/storage/memory-disk.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { fuzz } from "../../../support/fuzz.ts";
-import { planned } from "../../plan/plans.ts";
+import { planYamlLines } from "../../plan/plans.ts";
 
 const DIR = "/out";
-const FILE = ["repeat: 2", "workload: [workloada, workloadc]", "load: {clients: [1, 8]}"];
+const EXPERIMENT_LINES = [
+  "repeat: 2",
+  "workload: [workloada, workloadc]",
+  "load: {clients: [1, 8]}",
+];
 /** An experiment whose runs execute one at a time. */
-const ALONE = [...FILE, "target: process"];
+const SEQUENTIAL_LINES = [...EXPERIMENT_LINES, "target: process"];
 
 /** Creates the row of a run, with the run's seed as its throughput. */
-function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1e6): Row {
+function createRow({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1e6): Row {
   const loop =
     offer.kind === "closed"
       ? ({ kind: "closed", clients } as const)
@@ -48,9 +52,9 @@ function rowOf({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1
   };
 }
 
-interface Start {
+interface InvocationOptions {
   /** The scheduler's capacity for concurrent runs. The default is enough for all of them. */
-  readonly roomBytes?: number;
+  readonly capacityBytes?: number;
   readonly plan: ExperimentPlan;
   readonly disk: MemoryDisk;
   readonly execute: ExecuteRun;
@@ -58,8 +62,8 @@ interface Start {
 }
 
 /** Simulates one invocation of the program. However it ends, its process is killed afterwards. */
-async function start({ plan, disk, execute, ...options }: Start) {
-  const { controller = new AbortController(), roomBytes = 2 ** 30 } = options;
+async function runExperiment({ plan, disk, execute, ...options }: InvocationOptions) {
+  const { controller = new AbortController(), capacityBytes = 2 ** 30 } = options;
   const fileSystem = disk.mount();
   fileSystem.makeDirSync(DIR);
   const journal = Journal.open(fileSystem, DIR, plan)!;
@@ -72,7 +76,7 @@ async function start({ plan, disk, execute, ...options }: Start) {
       emit: () => {},
       probe: execute,
       virtualConcurrency: 2,
-      findCapacityBytes: () => roomBytes,
+      findCapacityBytes: () => capacityBytes,
     });
     return await measureExperiment(plan, scheduler, execute);
   } finally {
@@ -81,10 +85,10 @@ async function start({ plan, disk, execute, ...options }: Start) {
 }
 
 test("rows are in the order of the file, each with its distinguishing factors", async () => {
-  const { rows, partial } = await start({
-    plan: await planned(...FILE),
+  const { rows, partial } = await runExperiment({
+    plan: await planYamlLines(...EXPERIMENT_LINES),
     disk: new MemoryDisk(),
-    execute: async (run) => rowOf(run),
+    execute: async (run) => createRow(run),
   });
   expect(partial).toBe(false);
   expect(rows.map(({ run, factors }) => [run, factors])).toEqual(
@@ -95,8 +99,12 @@ test("rows are in the order of the file, each with its distinguishing factors", 
 });
 
 test("an interrupted and resumed experiment yields the rows of an uninterrupted one", async () => {
-  const plan = await planned(...ALONE);
-  const whole = await start({ plan, disk: new MemoryDisk(), execute: async (run) => rowOf(run) });
+  const plan = await planYamlLines(...SEQUENTIAL_LINES);
+  const uninterrupted = await runExperiment({
+    plan,
+    disk: new MemoryDisk(),
+    execute: async (run) => createRow(run),
+  });
   for (let stopAt = 0; stopAt <= plan.runs.length; stopAt++) {
     const disk = new MemoryDisk();
     const controller = new AbortController();
@@ -104,59 +112,61 @@ test("an interrupted and resumed experiment yields the rows of an uninterrupted 
     const execute: ExecuteRun = async (run) => {
       if (ran.length === stopAt) {
         controller.abort();
-        return { ...rowOf(run), operations: 5, partial: true };
+        return { ...createRow(run), operations: 5, partial: true };
       }
       ran.push(run.index);
-      return rowOf(run);
+      return createRow(run);
     };
-    const first = await start({ plan, disk, execute, controller });
+    const first = await runExperiment({ plan, disk, execute, controller });
     expect(first.partial).toBe(stopAt < plan.runs.length);
     expect(first.rows.length).toBe(Math.min(stopAt + 1, plan.runs.length));
     const again: number[] = [];
-    const second = await start({
+    const second = await runExperiment({
       plan,
       disk,
       execute: async (run) => {
         again.push(run.index);
-        return rowOf(run);
+        return createRow(run);
       },
     });
-    expect(second).toEqual(whole);
+    expect(second).toEqual(uninterrupted);
     expect([...ran, ...again]).toEqual(plan.runs.map(({ index }) => index));
   }
 });
 
 test("a journal line that was torn by power loss does not count as a run", async () => {
-  const plan = await planned(...FILE);
-  const execute: ExecuteRun = async (run) => rowOf(run);
+  const plan = await planYamlLines(...EXPERIMENT_LINES);
+  const execute: ExecuteRun = async (run) => createRow(run);
   const disk = new MemoryDisk();
-  const whole = await start({ plan, disk, execute });
+  const uninterrupted = await runExperiment({ plan, disk, execute });
   const name = path.join(DIR, "runs.jsonl");
   const bytes = disk.mount().readFileSync(name);
   const lastLine = bytes.lastIndexOf(10, bytes.length - 2) + 1;
   for (const sizeBytes of [lastLine, lastLine + 1, bytes.length - 1]) {
     const torn = new MemoryDisk(new Map([[name, bytes.slice(0, sizeBytes)]]));
     let ran = 0;
-    const counted: ExecuteRun = async (run) => {
+    const countingExecute: ExecuteRun = async (run) => {
       ran++;
-      return rowOf(run);
+      return createRow(run);
     };
-    expect(await start({ plan, disk: torn, execute: counted })).toEqual(whole);
+    expect(await runExperiment({ plan, disk: torn, execute: countingExecute })).toEqual(
+      uninterrupted,
+    );
     expect(ran).toBe(1);
     expect(torn.mount().readFileSync(name)).toEqual(bytes);
   }
 });
 
 test("a failed run gets a row with the reason, and only that run is retried later", async () => {
-  const plan = await planned(...FILE);
+  const plan = await planYamlLines(...EXPERIMENT_LINES);
   const disk = new MemoryDisk();
   const bad = plan.runs[2]!.index;
-  const { rows, partial } = await start({
+  const { rows, partial } = await runExperiment({
     plan,
     disk,
     execute: async (run) => {
       if (run.index === bad) throw new Error("no port\nis free");
-      return rowOf(run);
+      return createRow(run);
     },
   });
   expect(partial).toBe(false);
@@ -165,12 +175,12 @@ test("a failed run gets a row with the reason, and only that run is retried late
   );
   expect(rows[bad]).toMatchObject({ operations: 0, factors: plan.runs[2]!.factors });
   const ran: number[] = [];
-  const again = await start({
+  const again = await runExperiment({
     plan,
     disk,
     execute: async (run) => {
       ran.push(run.index);
-      return rowOf(run);
+      return createRow(run);
     },
   });
   expect(ran).toEqual([bad]);
@@ -178,7 +188,7 @@ test("a failed run gets a row with the reason, and only that run is retried late
 });
 
 test("simulated runs come last, run concurrently, and can be interrupted", async () => {
-  const plan = await planned("target: [sim, engine]", "repeat: 3", "workload: workloada");
+  const plan = await planYamlLines("target: [sim, engine]", "repeat: 3", "workload: workloada");
   for (const stopAt of [Number.POSITIVE_INFINITY, 4]) {
     const controller = new AbortController();
     const open = new Set<string>();
@@ -189,9 +199,14 @@ test("simulated runs come last, run concurrently, and can be interrupted", async
       seen.push([...open].join());
       if (seen.length === stopAt) controller.abort();
       open.delete(`${run.target} ${run.repeat}`);
-      return { ...rowOf(run), partial: controller.signal.aborted };
+      return { ...createRow(run), partial: controller.signal.aborted };
     };
-    const { rows, partial } = await start({ plan, disk: new MemoryDisk(), execute, controller });
+    const { rows, partial } = await runExperiment({
+      plan,
+      disk: new MemoryDisk(),
+      execute,
+      controller,
+    });
     expect(seen.slice(0, 3)).toEqual(["engine 1", "engine 2", "engine 3"]);
     expect(seen[3]).toBe("sim 1,sim 2");
     expect(partial).toBe(stopAt === 4);
@@ -201,14 +216,14 @@ test("simulated runs come last, run concurrently, and can be interrupted", async
 
 test("a row that cannot be saved ends the experiment with the error", async () => {
   const disk = new MemoryDisk();
-  const plan = await planned(...FILE);
+  const plan = await planYamlLines(...EXPERIMENT_LINES);
   let ran = 0;
-  const { rows, partial, failure } = await start({
+  const { rows, partial, failure } = await runExperiment({
     plan,
     disk,
     execute: async (run) => {
       if (++ran === 2) disk.capacityBytes = 0;
-      return rowOf(run);
+      return createRow(run);
     },
   });
   expect([ran, rows.length, partial]).toEqual([2, 2, true]);
@@ -218,9 +233,11 @@ test("a row that cannot be saved ends the experiment with the error", async () =
 test("the directory of another experiment is left unchanged", async () => {
   const fileSystem = new MemoryDisk().mount();
   fileSystem.makeDirSync(DIR);
-  Journal.open(fileSystem, DIR, await planned(...FILE))!.close();
+  Journal.open(fileSystem, DIR, await planYamlLines(...EXPERIMENT_LINES))!.close();
   const before = fileSystem.readFileSync(path.join(DIR, "runs.jsonl"));
-  expect(Journal.open(fileSystem, DIR, await planned("seed: 2", ...FILE))).toBeUndefined();
+  expect(
+    Journal.open(fileSystem, DIR, await planYamlLines("seed: 2", ...EXPERIMENT_LINES)),
+  ).toBeUndefined();
   expect(fileSystem.readFileSync(path.join(DIR, "runs.jsonl"))).toEqual(before);
 });
 
@@ -229,30 +246,30 @@ test("a changed experiment keeps the runs that it still contains", async () => {
   const ran: string[] = [];
   const execute: ExecuteRun = async (run) => {
     ran.push(`${run.engine} ${run.workload.name}`);
-    return rowOf(run);
+    return createRow(run);
   };
-  const one = await planned("engine: lsm", "workload: {name: [workloada, workloadb]}");
-  await start({ plan: one, disk, execute });
-  const more = await planned("engine: [memory, lsm]", "workload: {name: workloada}");
-  const { rows } = await start({ plan: more, disk, execute });
+  const firstPlan = await planYamlLines("engine: lsm", "workload: {name: [workloada, workloadb]}");
+  await runExperiment({ plan: firstPlan, disk, execute });
+  const changedPlan = await planYamlLines("engine: [memory, lsm]", "workload: {name: workloada}");
+  const { rows } = await runExperiment({ plan: changedPlan, disk, execute });
   expect(ran.slice(0, 2).toSorted()).toEqual(["lsm workloada", "lsm workloadb"]);
   expect(ran.slice(2)).toEqual(["memory workloada"]);
   expect(rows.map(({ factors }) => factors!.engine).toSorted()).toEqual(["lsm", "memory"]);
-  const again = await start({ plan: one, disk, execute });
+  const again = await runExperiment({ plan: firstPlan, disk, execute });
   expect(ran).toHaveLength(3);
   expect(again.rows).toHaveLength(2);
 });
 
 test("fuzzing: a journal is accepted, attributed to another experiment, or rejected", async () => {
-  const plan = await planned(...FILE);
+  const plan = await planYamlLines(...EXPERIMENT_LINES);
   const disk = new MemoryDisk();
-  await start({ plan, disk, execute: async (run) => rowOf(run) });
+  await runExperiment({ plan, disk, execute: async (run) => createRow(run) });
   const name = path.join(DIR, "runs.jsonl");
   const written = disk.files().get(name)!;
   fuzz({
     samples: [written],
-    refusals: ["ENGINE_IO"],
-    takes(input) {
+    rejectionCodes: ["ENGINE_IO"],
+    accepts(input) {
       const fileSystem = new MemoryDisk(new Map([[name, input]])).mount();
       const journal = Journal.open(fileSystem, DIR, plan);
       journal?.close();
@@ -264,7 +281,7 @@ test("fuzzing: a journal is accepted, attributed to another experiment, or rejec
 test("only one process at a time can open a directory's journal", async () => {
   const fileSystem = new MemoryDisk().mount();
   fileSystem.makeDirSync(DIR);
-  const plan = await planned(...FILE);
+  const plan = await planYamlLines(...EXPERIMENT_LINES);
   const journal = Journal.open(fileSystem, DIR, plan)!;
   expect(() => Journal.open(fileSystem, DIR, plan)).toThrow("is in use");
   journal.close();
@@ -277,8 +294,8 @@ test.each([
   ["nowhere", 100, 0],
 ])("searches for the highest rate under a latency limit (found: %s)", async (where, from, knee) => {
   const tried: number[] = [];
-  const { rows } = await start({
-    plan: await planned(
+  const { rows } = await runExperiment({
+    plan: await planYamlLines(
       "workload: workloadc",
       `load: {highest: {p99: 10ms, from: ${from}, tries: 20}}`,
     ),
@@ -286,7 +303,7 @@ test.each([
     execute: async (run) => {
       if (run.offer.kind !== "open") throw new Error("not an open loop");
       tried.push(run.offer.ratePerSec);
-      return rowOf(run, run.offer.ratePerSec <= knee ? 9e6 : 11e6);
+      return createRow(run, run.offer.ratePerSec <= knee ? 9e6 : 11e6);
     },
   });
   const [{ loop, failure, notes }] = rows as [Row];
@@ -308,21 +325,21 @@ test.each([
   [0, new Array(12).fill(1)],
 ])(
   "engines with the same workload run together within a capacity of %i bytes",
-  async (roomBytes, sizes) => {
-    const plan = await planned(
+  async (capacityBytes, sizes) => {
+    const plan = await planYamlLines(
       ...["repeat: 2", "engine: [lsm, hashlog, memory]", "cache: 1MiB"],
       "workload: {name: [workloada, workloadc], records: 1024, value: 1024}",
     );
     const groups: PlannedRun[][] = [];
-    let underWay = 0;
+    let inFlight = 0;
     const execute: ExecuteRun = async (run) => {
-      if (underWay++ === 0) groups.push([]);
+      if (inFlight++ === 0) groups.push([]);
       groups.at(-1)!.push(run);
       await yieldToEventLoop();
-      underWay--;
-      return rowOf(run);
+      inFlight--;
+      return createRow(run);
     };
-    await start({ plan, disk: new MemoryDisk(), execute, roomBytes });
+    await runExperiment({ plan, disk: new MemoryDisk(), execute, capacityBytes });
     expect(groups.map(({ length }) => length).sort()).toEqual(sizes);
     for (const group of groups) {
       const conditions = group.map(({ repeat, workload }) => `${repeat} ${workload.name}`);

@@ -23,22 +23,22 @@ interface Action {
 const ROOT = process.cwd();
 const ZEROS = "0".repeat(40);
 const action = parse(fs.readFileSync("action.yml", "utf8")) as Action;
-let room = "";
+let tempDir = "";
 let repository = "";
 
 beforeAll(() => {
-  room = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-action-")));
-  repository = path.join(room, "repository");
+  tempDir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-action-")));
+  repository = path.join(tempDir, "repository");
   fs.mkdirSync(repository);
   git("init", "--quiet", "--initial-branch", "main");
   commit("begin", { "README.md": "An engine will be added later.\n" });
 });
-afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
 
-function git(...words: string[]): string {
-  const who = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
+function git(...args: string[]): string {
+  const identity = ["-c", "user.name=a", "-c", "user.email=a@localhost"];
   const options = { cwd: repository, encoding: "utf8", stdio: "pipe" } as const;
-  return execFileSync("git", [...who, ...words], options).trim();
+  return execFileSync("git", [...identity, ...args], options).trim();
 }
 
 function commit(message: string, files: Readonly<Record<string, string>>): string {
@@ -52,7 +52,7 @@ function commit(message: string, files: Readonly<Record<string, string>>): strin
 }
 
 /** Expands expressions of the form `${{ a.b || c.d }}`, as GitHub does. */
-function filledIn(text: string, context: object): string {
+function expandExpressions(text: string, context: object): string {
   return text.replace(/\$\{\{(.*?)\}\}/g, (_, expression: string) => {
     const values = expression.split("||").map((term) => {
       const names = term.trim().split(".");
@@ -77,7 +77,7 @@ interface Event {
  * Merges HEAD into `target`, as GitHub does to test a pull request, and returns the event. The
  * payload names `outdated` as the base.
  */
-function requestFor(target: string, outdated = target): Event {
+function createPullRequestEvent(target: string, outdated = target): Event {
   const head = git("rev-parse", "HEAD");
   git("switch", "--quiet", "--detach", target);
   git("merge", "--quiet", "--no-ff", "-m", "a pull request", head);
@@ -87,23 +87,23 @@ function requestFor(target: string, outdated = target): Event {
 }
 
 /** Runs the action's steps in the current state of the checkout. */
-function runAction(event: Event, given: Readonly<Record<string, string>>) {
+function runAction(event: Event, givenInputs: Readonly<Record<string, string>>) {
   const { EVENT_NAME = "workflow_dispatch", REF = "refs/heads/main", SHA = "", payload } = event;
   const github = { event: { repository: { default_branch: "main" }, ...payload } };
   const defaults = Object.entries(action.inputs).map(([name, input]) => {
-    return [name, filledIn(input.default, { github })];
+    return [name, expandExpressions(input.default, { github })];
   });
-  const inputs = { ...Object.fromEntries(defaults), ...given };
-  const output = path.join(room, "output");
-  const summary = path.join(room, "summary.md");
+  const inputs = { ...Object.fromEntries(defaults), ...givenInputs };
+  const output = path.join(tempDir, "output");
+  const summary = path.join(tempDir, "summary.md");
   for (const file of [output, summary]) fs.writeFileSync(file, "");
-  const eventFile = path.join(room, "event.json");
+  const eventFile = path.join(tempDir, "event.json");
   fs.writeFileSync(eventFile, JSON.stringify(github.event));
   let log = "";
   for (const { run, env = {} } of action.runs.steps) {
-    const own = Object.entries(env).map(([name, text]) => [
+    const stepEnv = Object.entries(env).map(([name, text]) => [
       name,
-      filledIn(text, { github, inputs }),
+      expandExpressions(text, { github, inputs }),
     ]);
     const { status, stdout, stderr } = spawnSync("bash", ["-eo", "pipefail", "-c", run], {
       cwd: repository,
@@ -112,14 +112,14 @@ function runAction(event: Event, given: Readonly<Record<string, string>>) {
         ...process.env,
         GITHUB_ACTIONS: "true",
         GITHUB_ACTION_PATH: ROOT,
-        RUNNER_TEMP: room,
+        RUNNER_TEMP: tempDir,
         GITHUB_OUTPUT: output,
         GITHUB_STEP_SUMMARY: summary,
         GITHUB_EVENT_PATH: eventFile,
         GITHUB_EVENT_NAME: EVENT_NAME,
         GITHUB_REF: REF,
         GITHUB_SHA: SHA,
-        ...Object.fromEntries(own),
+        ...Object.fromEntries(stepEnv),
       },
     });
     log += stdout + stderr;
@@ -154,7 +154,7 @@ test("gates the commit that adds an engine, and later changes to that engine", (
   git("update-ref", "refs/remotes/origin/main", empty);
   git("switch", "--quiet", "--create", "engine");
   const added = commit("an engine", PROJECT);
-  const request = runAction(requestFor(empty), inputs);
+  const request = runAction(createPullRequestEvent(empty), inputs);
   expect(request, "a pull request that adds the engine").toMatchObject({
     status: 0,
     verdict: "verdict=new",
@@ -186,39 +186,40 @@ test("gates the commit that adds an engine, and later changes to that engine", (
 
 test("finds the base for each event, even if actions/checkout fetched one commit", () => {
   // The base is logged before the build, which fails immediately.
-  const baseFor = (event: Event) => {
+  const findBase = (event: Event) => {
     const { log } = runAction(event, { build: "false" });
     return /base is (\w+)/.exec(log)?.[1] ?? log;
   };
-  const source = path.join(room, "source");
+  const source = path.join(tempDir, "source");
   repository = source;
   fs.mkdirSync(source);
   git("init", "--quiet", "--initial-branch", "main");
   const [first, second] = ["1", "2"].map((text) => commit(text, { text }));
   const third = commit("3", { text: "3" });
-  expect(baseFor({ EVENT_NAME: "push", payload: { before: first } }), "a push of two commits").toBe(
-    first,
-  );
-  expect(baseFor({}), "a manual run").toBe(second);
+  expect(
+    findBase({ EVENT_NAME: "push", payload: { before: first } }),
+    "a push of two commits",
+  ).toBe(first);
+  expect(findBase({}), "a manual run").toBe(second);
 
   git("switch", "--quiet", "--create", "note", first!);
   commit("a note", { note: "" });
-  const request = requestFor(third, second);
-  expect(baseFor(request), "a pull request that is behind its target").toBe(third);
+  const request = createPullRequestEvent(third, second);
+  expect(findBase(request), "a pull request that is behind its target").toBe(third);
   git("update-ref", String(request.REF), "HEAD");
   git("switch", "--quiet", "note");
 
-  repository = path.join(room, "shallow");
+  repository = path.join(tempDir, "shallow");
   fs.mkdirSync(repository);
   git("init", "--quiet");
   git("remote", "add", "origin", `file://${source}`);
   git("fetch", "--quiet", "--depth=1", "origin", `+${request.SHA}:refs/remotes/pull/7/merge`);
   git("switch", "--quiet", "--detach", "refs/remotes/pull/7/merge");
-  expect(baseFor(request), "a checkout of one commit").toBe(third);
+  expect(findBase(request), "a checkout of one commit").toBe(third);
 });
 
 test("pull_request_target fails on the default branch; a merge group uses its parent", () => {
-  const source = path.join(room, "queue");
+  const source = path.join(tempDir, "queue");
   repository = source;
   fs.mkdirSync(source);
   git("init", "--quiet", "--initial-branch", "main");
@@ -239,7 +240,7 @@ test("pull_request_target fails on the default branch; a merge group uses its pa
   });
 
   // By default actions/checkout fetches one commit.
-  repository = path.join(room, "queue-shallow");
+  repository = path.join(tempDir, "queue-shallow");
   fs.mkdirSync(repository);
   git("init", "--quiet");
   git("remote", "add", "origin", `file://${source}`);
@@ -261,12 +262,12 @@ test("pull_request_target fails on the default branch; a merge group uses its pa
   });
 });
 
-const whenNightly = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
+const nightlyTest = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1");
 
-whenNightly.each(NPM_VERSIONS)(
+nightlyTest.each(NPM_VERSIONS)(
   "nightly: npm %i installs all engines, but no development tools",
   async (npm) => {
-    const copy = path.join(room, `action-${npm}`);
+    const copy = path.join(tempDir, `action-${npm}`);
     for (const file of execFileSync("git", ["ls-files", "-z"], { encoding: "utf8" }).split("\0")) {
       if (file !== "") fs.cpSync(file, path.join(copy, file));
     }
@@ -280,8 +281,8 @@ whenNightly.each(NPM_VERSIONS)(
       return !["node", "@types/node"].includes(name) && fs.existsSync(path.join(packages, name));
     });
     expect(unwanted).toEqual([]);
-    const words = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
-    const main = ["bench/cli/main.ts", "engines", "--records", "100", ...words];
+    const args = ["--engines", engineNames().join(","), "--benchmarks", "fillrandom", "--json"];
+    const main = ["bench/cli/main.ts", "engines", "--records", "100", ...args];
     const node = path.join(packages, ".bin/node");
     const measured = spawnSync(node, main, { cwd: copy, encoding: "utf8" });
     expect(measured.stderr).not.toContain("skipping");
@@ -289,41 +290,51 @@ whenNightly.each(NPM_VERSIONS)(
   },
 );
 
-whenNightly("nightly: gates an engine that is compiled against the package's types", () => {
-  const npm = (cwd: string, ...words: string[]) => {
+nightlyTest("nightly: gates an engine that is compiled against the package's types", () => {
+  const npm = (cwd: string, ...args: string[]) => {
     const env = { ...process.env, npm_config_prefer_offline: "true" };
-    return execFileSync("npm", words, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
+    return execFileSync("npm", args, { cwd, env, encoding: "utf8", stdio: "pipe" }).trim();
   };
-  const tarball = npm(ROOT, "pack", "--silent", "--pack-destination", room).split("\n").at(-1)!;
+  const tarball = npm(ROOT, "pack", "--silent", "--pack-destination", tempDir).split("\n").at(-1)!;
   const { devDependencies } = JSON.parse(fs.readFileSync("package.json", "utf8"));
-  const wanted = ["typescript", "@types/node"].map((name) => `${name}@${devDependencies[name]}`);
-  repository = path.join(room, "typed");
+  const buildPackages = ["typescript", "@types/node"].map(
+    (name) => `${name}@${devDependencies[name]}`,
+  );
+  repository = path.join(tempDir, "typed");
   fs.mkdirSync(repository);
   git("init", "--quiet", "--initial-branch", "main");
-  fs.copyFileSync(path.join(room, tarball), path.join(repository, tarball));
+  fs.copyFileSync(path.join(tempDir, tarball), path.join(repository, tarball));
   const manifest = { private: true, type: "module", scripts: { build: "tsc" } };
-  const begun = commit("begin", {
+  const firstCommit = commit("begin", {
     ".gitignore": PROJECT[".gitignore"],
     "package.json": JSON.stringify(manifest),
   });
-  npm(repository, "install", "--save-dev", "--no-audit", "--no-fund", `./${tarball}`, ...wanted);
+  npm(
+    repository,
+    "install",
+    "--save-dev",
+    "--no-audit",
+    "--no-fund",
+    `./${tarball}`,
+    ...buildPackages,
+  );
   const { noCheck: _, ...options } = compiler;
   const compilerOptions = { ...options, strict: true, types: ["node"] };
   const added = commit("an engine", {
     "tsconfig.json": JSON.stringify({ compilerOptions }),
     "src/mine.ts": PROJECT["src/mine.ts"],
   });
-  const given = { ...inputs, build: "npm ci && npm run build" };
-  const first = runAction(requestFor(begun), given);
+  const givenInputs = { ...inputs, build: "npm ci && npm run build" };
+  const first = runAction(createPullRequestEvent(firstCommit), givenInputs);
   expect(first.verdict, first.log).toBe("verdict=new");
   git("switch", "--quiet", "--detach", added);
   commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
-  const limit = { ...given, metrics: "opsPerSec > 1" };
+  const limit = { ...givenInputs, metrics: "opsPerSec > 1" };
   const second = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
   expect(second.verdict, second.log).toBe("verdict=unchanged");
   commit("a typo", {
     "src/mine.ts": PROJECT["src/mine.ts"].replace("fileSystem,", "fileSytem,"),
   });
-  const slip = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
-  expect([slip.status, slip.log]).toEqual([70, expect.stringContaining("fileSytem")]);
+  const withTypo = runAction({ EVENT_NAME: "push", payload: { before: added } }, limit);
+  expect([withTypo.status, withTypo.log]).toEqual([70, expect.stringContaining("fileSytem")]);
 });

@@ -16,13 +16,13 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { makeRunSet } from "./run-sets.ts";
 
-const wantedOf = (...texts: string[]) => texts.map((text) => parseMetricRequest(text)!);
+const parseRequests = (...texts: string[]) => texts.map((text) => parseMetricRequest(text)!);
 
-function judged(base: RunSet, head: RunSet, ...wanted: string[]) {
+function evaluate(base: RunSet, head: RunSet, ...wanted: string[]) {
   const options = { rules: DEFAULT_RULES, allowDifferent: false };
   return evaluateRunSets(base, head, {
     ...options,
-    wanted: wanted.length > 0 ? wantedOf(...wanted) : undefined,
+    wanted: wanted.length > 0 ? parseRequests(...wanted) : undefined,
   });
 }
 
@@ -30,17 +30,17 @@ describe("evaluateRunSets", () => {
   const base = makeRunSet({ seed: 1, runs: 10 });
 
   test("20 % slower is a regression, and 20 % faster is an improvement", () => {
-    const slower = judged(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 }));
+    const slower = evaluate(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 }));
     expect(slower.metrics.map(({ verdict }) => verdict)).toEqual(["regressed", "regressed"]);
     expect(slower.verdict).toBe("regressed");
-    const quicker = judged(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1 / 1.2 }));
+    const quicker = evaluate(base, makeRunSet({ seed: 2, runs: 10, slowdown: 1 / 1.2 }));
     expect(quicker.verdict).toBe("improved");
   });
 
   test("an equal result is unchanged, and so is a significant but tiny change", () => {
-    expect(judged(base, makeRunSet({ seed: 3, runs: 10 })).verdict).toBe("unchanged");
+    expect(evaluate(base, makeRunSet({ seed: 3, runs: 10 })).verdict).toBe("unchanged");
     const quiet = { runs: 10, noise: 0.002 };
-    const small = judged(
+    const small = evaluate(
       makeRunSet({ seed: 1, ...quiet }),
       makeRunSet({ seed: 2, slowdown: 1.03, ...quiet }),
     );
@@ -55,23 +55,26 @@ describe("evaluateRunSets", () => {
       return { ...metric, of, name: `${of} ${metric.metricName}` };
     });
     const more = { ...head, metrics: [...head.metrics, ...added] };
-    const judgedNew = (was: RunSet, ...wanted: string[]) => {
+    const evaluateAllowingNew = (baseSet: RunSet, ...wanted: string[]) => {
       const options = { rules: DEFAULT_RULES, allowDifferent: false, allowNew: true } as const;
-      const given = wanted.length > 0 ? wantedOf(...wanted) : undefined;
-      const { verdict, metrics } = evaluateRunSets(was, more, { ...options, wanted: given });
+      const given = wanted.length > 0 ? parseRequests(...wanted) : undefined;
+      const { verdict, metrics } = evaluateRunSets(baseSet, more, { ...options, wanted: given });
       return [verdict, metrics.map((metric) => metric.verdict)];
     };
     // New metrics do not use up any of the error rate that the compared metrics share.
-    expect(judgedNew(base)).toEqual(["unchanged", ["unchanged", "unchanged", "new", "new"]]);
+    expect(evaluateAllowingNew(base)).toEqual([
+      "unchanged",
+      ["unchanged", "unchanged", "new", "new"],
+    ]);
     const nothing = { ...base, metrics: [] };
-    expect(judgedNew(nothing, "mine p99")).toEqual(["new", ["new"]]);
-    expect(judgedNew(nothing, "mine p99 < 1 ns")).toEqual(["regressed", ["regressed"]]);
-    expect(judgedNew(nothing, "mine p99 < 1 s")).toEqual(["unchanged", ["unchanged"]]);
-    expect(() => judged(nothing, more)).toThrow("has no usable runs");
+    expect(evaluateAllowingNew(nothing, "mine p99")).toEqual(["new", ["new"]]);
+    expect(evaluateAllowingNew(nothing, "mine p99 < 1 ns")).toEqual(["regressed", ["regressed"]]);
+    expect(evaluateAllowingNew(nothing, "mine p99 < 1 s")).toEqual(["unchanged", ["unchanged"]]);
+    expect(() => evaluate(nothing, more)).toThrow("has no usable runs");
   });
 
   test("with too few runs, reports how many are needed", () => {
-    const few = judged(base, makeRunSet({ seed: 2, runs: 3, slowdown: 2 }));
+    const few = evaluate(base, makeRunSet({ seed: 2, runs: 3, slowdown: 2 }));
     expect(few.verdict).toBe("insufficient");
     // Two metrics share the error rate of 0.01. Six runs per side can reach a p of 0.0022, but five
     // only 0.0079.
@@ -80,9 +83,9 @@ describe("evaluateRunSets", () => {
 
   test("runs that scatter widely are insufficient, not a pass", () => {
     const wild = { runs: 8, noise: 1.5 };
-    const found = judged(makeRunSet({ seed: 1, ...wild }), makeRunSet({ seed: 2, ...wild }));
-    expect(found.verdict).toBe("insufficient");
-    expect(found.metrics[0]!.reason).toContain("vary too much");
+    const evaluation = evaluate(makeRunSet({ seed: 1, ...wild }), makeRunSet({ seed: 2, ...wild }));
+    expect(evaluation.verdict).toBe("insufficient");
+    expect(evaluation.metrics[0]!.reason).toContain("vary too much");
     // One noisy metric among several does not affect the verdict, unless it was explicitly
     // requested.
     const steady = makeRunSet({ seed: 1, runs: 8 });
@@ -90,17 +93,20 @@ describe("evaluateRunSets", () => {
       ...steady,
       metrics: [steady.metrics[0]!, makeRunSet({ seed: 1, ...wild }).metrics[1]!],
     };
-    expect(judged(mixed, mixed).verdict).toBe("unchanged");
-    expect(judged(mixed, mixed, "p99").verdict).toBe("insufficient");
+    expect(evaluate(mixed, mixed).verdict).toBe("unchanged");
+    expect(evaluate(mixed, mixed, "p99").verdict).toBe("insufficient");
   });
 
   test("runs that could hide a twofold speed-up are insufficient", () => {
-    const atRates = (values: number[]): RunSet => ({
+    const withRates = (values: number[]): RunSet => ({
       ...base,
       metrics: [{ ...base.metrics[0]!, values }],
     });
-    const was = atRates([50, 60, 70, 80, 90, 100, 110, 120]);
-    const { metrics, verdict } = judged(was, atRates([60, 80, 100, 120, 140, 160, 180, 200]));
+    const baseSet = withRates([50, 60, 70, 80, 90, 100, 110, 120]);
+    const { metrics, verdict } = evaluate(
+      baseSet,
+      withRates([60, 80, 100, 120, 140, 160, 180, 200]),
+    );
     expect(metrics[0]!.interval![0]).toBeGreaterThan(0.5);
     expect(metrics[0]!.interval![1]).toBeGreaterThan(2);
     expect(verdict).toBe("insufficient");
@@ -115,25 +121,25 @@ describe("evaluateRunSets", () => {
       ...base,
       metrics: [{ ...base.metrics[1]!, values: values.map((value) => value * 1000) }],
     });
-    const found = judged(withTimes(one), withTimes(two));
-    expect(found.metrics[0]!.p).toBeGreaterThan(0.01);
-    expect(found.metrics[0]!.p).toBeLessThan(0.05);
-    expect(found.verdict).toBe("insufficient");
-    expect(found.metrics[0]!.runsNeeded).toBeGreaterThan(8);
-    expect(judged(withTimes(two), withTimes(one)).verdict).toBe("unchanged");
+    const evaluation = evaluate(withTimes(one), withTimes(two));
+    expect(evaluation.metrics[0]!.p).toBeGreaterThan(0.01);
+    expect(evaluation.metrics[0]!.p).toBeLessThan(0.05);
+    expect(evaluation.verdict).toBe("insufficient");
+    expect(evaluation.metrics[0]!.runsNeeded).toBeGreaterThan(8);
+    expect(evaluate(withTimes(two), withTimes(one)).verdict).toBe("unchanged");
   });
 
   test("a limit applies regardless of base, and `within` sets the allowed change", () => {
     const same = makeRunSet({ seed: 3, runs: 10 });
-    expect(judged(base, same, "p99 < 1 us").verdict).toBe("regressed");
-    expect(judged(base, same, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
+    expect(evaluate(base, same, "p99 < 1 us").verdict).toBe("regressed");
+    expect(evaluate(base, same, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
     expect(parseMetricRequest("p99 > 5")).toBeUndefined();
     // A limit alone needs no comparison with base, so a single run is enough.
     const one = makeRunSet({ seed: 3, runs: 1 });
-    expect(judged(one, one, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
-    expect(judged(one, one, "p99 < 1 s within 5 %").verdict).toBe("insufficient");
+    expect(evaluate(one, one, "p99 < 1 s", "opsPerSec > 10k").verdict).toBe("unchanged");
+    expect(evaluate(one, one, "p99 < 1 s within 5 %").verdict).toBe("insufficient");
     const slower = makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 });
-    expect(judged(base, slower, "opsPerSec within 50 %").verdict).toBe("unchanged");
+    expect(evaluate(base, slower, "opsPerSec within 50 %").verdict).toBe("unchanged");
   });
 
   test.each([
@@ -144,19 +150,19 @@ describe("evaluateRunSets", () => {
     ["p99 < 1 s within 50 %", "lsm p99 < 1 us"],
   ])("every limit on a metric must hold, in either order: %s, %s", (loose, strict) => {
     const slower = makeRunSet({ seed: 2, runs: 10, slowdown: 1.2 });
-    expect(judged(base, slower, loose).verdict).toBe("unchanged");
-    expect(judged(base, slower, loose, strict).verdict).toBe("regressed");
-    expect(judged(base, slower, strict, loose).verdict).toBe("regressed");
+    expect(evaluate(base, slower, loose).verdict).toBe("unchanged");
+    expect(evaluate(base, slower, loose, strict).verdict).toBe("regressed");
+    expect(evaluate(base, slower, strict, loose).verdict).toBe("regressed");
   });
 
   /**
    * Creates a run set with one throughput metric per argument, each holding the rate of every run.
    */
-  const rates = (...values: number[][]): RunSet => ({
+  const createRateSet = (...values: number[][]): RunSet => ({
     ...base,
-    metrics: values.map((each, i) => {
+    metrics: values.map((runRates, i) => {
       const of = `lsm ${i}`;
-      return { ...base.metrics[0]!, of, name: `${of} opsPerSec`, values: each };
+      return { ...base.metrics[0]!, of, name: `${of} opsPerSec`, values: runRates };
     }),
   });
 
@@ -164,70 +170,73 @@ describe("evaluateRunSets", () => {
     const low = [10, 11, 12, 13, 14, 15, 16, 17];
     // p is 0.005 alone, and is multiplied by four when there are three more, unchanged metrics.
     const high = [13.5, 15.5, 17.5, 18.5, 19.5, 20.5, 21.5, 22.5];
-    const alone = judged(rates(low), rates(high));
+    const alone = evaluate(createRateSet(low), createRateSet(high));
     expect([alone.verdict, alone.metrics[0]!.p.toFixed(3)]).toEqual(["improved", "0.005"]);
-    const among = judged(rates(low, low, low, low), rates(high, low, low, low));
+    const among = evaluate(createRateSet(low, low, low, low), createRateSet(high, low, low, low));
     expect([among.verdict, among.metrics[0]!.adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
   });
 
   test("reports no change if ties make the interval include a ratio of 1", () => {
     const ones = Array.from({ length: 10 }, () => 1);
-    const found = judged(rates([...ones.slice(3), 2, 2, 2].map((x) => 3 - x)), rates(ones));
-    expect(found.metrics[0]!.p).toBeLessThan(0.01);
-    expect(found.metrics[0]!.interval![1]).toBe(1);
-    expect(found.verdict).not.toBe("regressed");
+    const evaluation = evaluate(
+      createRateSet([...ones.slice(3), 2, 2, 2].map((x) => 3 - x)),
+      createRateSet(ones),
+    );
+    expect(evaluation.metrics[0]!.p).toBeLessThan(0.01);
+    expect(evaluation.metrics[0]!.interval![1]).toBe(1);
+    expect(evaluation.verdict).not.toBe("regressed");
   });
 
   test("a head with unusable runs does not pass, whatever its other runs show", () => {
     const lost = { leftOut: ["lsm readrandom, run 3: it failed"] };
-    const found = judged(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
-    expect(found.verdict).toBe("insufficient");
-    expect(found.notes.join()).toContain("head has more unusable runs than base");
-    expect(judged(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
+    const evaluation = evaluate(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
+    expect(evaluation.verdict).toBe("insufficient");
+    expect(evaluation.notes.join()).toContain("head has more unusable runs than base");
+    expect(evaluate(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
   });
 
   test("gates the metrics that the `gate` setting of head's experiment lists", () => {
     const head = makeRunSet({ seed: 3, runs: 10, over: { gate: ["p99 < 1 µs"] } });
-    const { verdict, metrics } = judged(base, head);
+    const { verdict, metrics } = evaluate(base, head);
     expect([verdict, metrics.length]).toEqual(["regressed", 1]);
   });
 
   test("different machines or conditions are rejected, or reported if allowed", () => {
     const other = makeRunSet({ seed: 3, runs: 10, over: { machine: { CPU: "two" } } });
-    expect(() => judged(base, other)).toThrow("CPU: one in base, two in head");
+    expect(() => evaluate(base, other)).toThrow("CPU: one in base, two in head");
     const options = { rules: DEFAULT_RULES, allowDifferent: true, wanted: undefined };
     expect(evaluateRunSets(base, other, options).differences).toEqual([
       "CPU: one in base, two in head",
     ]);
     const settings = makeRunSet({ seed: 3, runs: 10, over: { configuration: { trace: "a" } } });
-    expect(() => judged(base, settings)).toThrow("trace: none in base, a in head");
+    expect(() => evaluate(base, settings)).toThrow("trace: none in base, a in head");
     const load = makeRunSet({ seed: 3, runs: 10, conditions: ["open loop"] });
-    expect(() => judged(base, load)).toThrow("closed loop in base, open loop in head");
+    expect(() => evaluate(base, load)).toThrow("closed loop in base, open loop in head");
   });
 });
 
 describe("operations that failed because of injected faults", () => {
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-  const setOf = (over: Partial<Row>) => {
+  const createRunSet = (over: Partial<Row>) => {
     const rows = [1, 2, 3, 4].map((run) => makeRow({ run, over: { ...over, faults } }));
     return toRunSet(makeResult(rows));
   };
   /** Creates a baseline in the previous version's format, which has no `failed` field. */
-  const oldBaseline = (over: Partial<Row>) => {
-    const { groups, ...facts } = JSON.parse(formatBaseline(setOf(over)));
+  const createOldBaseline = (over: Partial<Row>) => {
+    const { groups, ...metadata } = JSON.parse(formatBaseline(createRunSet(over)));
     const old = groups.map(({ failed: _, ...group }: { failed: string }) => group);
-    return parseBaseline({ ...facts, groups: old }, "old.json");
+    return parseBaseline({ ...metadata, groups: old }, "old.json");
   };
-  const saved = (over: Partial<Row>) =>
-    parseBaseline(JSON.parse(formatBaseline(setOf(over))), "new.json");
+  const createSavedBaseline = (over: Partial<Row>) =>
+    parseBaseline(JSON.parse(formatBaseline(createRunSet(over))), "new.json");
   const sets = {
-    "old, without": setOf({}),
-    "old, with": setOf({ errors: 5 }),
-    "old baseline": oldBaseline({ errors: 5 }),
-    "new, without": setOf({ succeeded: 7500 }),
-    "new, with": setOf({ succeeded: 7495, errors: 5 }),
-    "new baseline, without": saved({ succeeded: 7500 }),
-    "new baseline, with": saved({ succeeded: 7495, errors: 5 }),
+    "old, without": createRunSet({}),
+    "old, with": createRunSet({ errors: 5 }),
+    "old baseline": createOldBaseline({ errors: 5 }),
+    "new, without": createRunSet({ succeeded: 7500 }),
+    "new, with": createRunSet({ succeeded: 7495, errors: 5 }),
+    "new baseline, without": createSavedBaseline({ succeeded: 7500 }),
+    "new baseline, with": createSavedBaseline({ succeeded: 7495, errors: 5 }),
   } as const;
 
   test.each([
@@ -237,18 +246,19 @@ describe("operations that failed because of injected faults", () => {
     ["old, with", ["old, without", "new, without", "new, with"]],
   ] as const)(
     "%s errors: is not compared, as base or head, with a set that counts failures differently",
-    (one, no) => {
+    (one, incompatible) => {
       for (const [name, other] of Object.entries(sets)) {
-        const isRefused = (no as readonly string[]).includes(name);
+        const isRefused = (incompatible as readonly string[]).includes(name);
         for (const [base, head] of [
           [sets[one], other],
           [other, sets[one]],
         ] as const) {
           if (isRefused)
-            expect(() => judged(base, head), name).toThrow(
+            expect(() => evaluate(base, head), name).toThrow(
               /(excluded from|included in) throughput/,
             );
-          else if (!name.startsWith("new baseline")) expect(() => judged(base, head)).not.toThrow();
+          else if (!name.startsWith("new baseline"))
+            expect(() => evaluate(base, head)).not.toThrow();
         }
       }
     },
@@ -259,10 +269,10 @@ test("run sets with different workload properties are not compared", () => {
   const config = (readproportion: string) => ({
     config: { workload: [{ name: "workloada", properties: { readproportion } }] },
   });
-  const [reads, writes] = ["0.9", "0.1"].map((share) => {
-    return toRunSet(makeResult([makeRow({})], config(share)));
+  const [reads, writes] = ["0.9", "0.1"].map((readFraction) => {
+    return toRunSet(makeResult([makeRow({})], config(readFraction)));
   });
-  expect(() => judged(reads!, writes!)).toThrow("workload properties");
+  expect(() => evaluate(reads!, writes!)).toThrow("workload properties");
 });
 
 describe("toRunSet", () => {
@@ -287,7 +297,7 @@ describe("toRunSet", () => {
     expect(again.metrics.map(({ name }) => name).sort()).toEqual(
       set.metrics.map(({ name }) => name).sort(),
     );
-    expect(judged(set, again).metrics[0]!.medians).toEqual([2500, 2500]);
+    expect(evaluate(set, again).metrics[0]!.medians).toEqual([2500, 2500]);
     const inMs = { ...JSON.parse(text), latencyUnit: "ms" };
     expect(() => parseBaseline(inMs, "baseline.json")).toThrow("latencies must be in ns, got ms");
   });
@@ -298,7 +308,7 @@ describe("toRunSet", () => {
       [1, 2].map((run) => makeRow({ benchmark, run })),
     );
     const set = toRunSet(makeResult(many));
-    const { metrics, notes } = judged(set, set);
+    const { metrics, notes } = evaluate(set, set);
     expect(metrics.map(({ name }) => name)).toEqual(
       ["a", "b", "c", "d", "e"].map((name) => `hashlog ${name} opsPerSec`),
     );
@@ -308,10 +318,12 @@ describe("toRunSet", () => {
 
 test("an evaluation is formatted for CI as Markdown, JUnit XML and annotations", () => {
   const few = makeRunSet({ seed: 2, runs: 10, slowdown: 1.5 });
-  const judgement = judged(makeRunSet({ seed: 1, runs: 10 }), few);
-  expect(formatGateMarkdown(judgement)).toMatch(/^### ❌ regressed: lsm readrandom opsPerSec -3\d/);
-  expect(formatGateJunit(judgement)).toContain('tests="2" failures="2" skipped="0"');
-  const [first] = formatGateAnnotations(judgement);
+  const evaluation = evaluate(makeRunSet({ seed: 1, runs: 10 }), few);
+  expect(formatGateMarkdown(evaluation)).toMatch(
+    /^### ❌ regressed: lsm readrandom opsPerSec -3\d/,
+  );
+  expect(formatGateJunit(evaluation)).toContain('tests="2" failures="2" skipped="0"');
+  const [first] = formatGateAnnotations(evaluation);
   expect(first).toMatch(/^::error title=regressed%3A lsm readrandom opsPerSec::regressed: from /);
   expect(first).toContain("%25");
 });

@@ -42,7 +42,7 @@ import { METRICS } from "../../../../reports/analysis/metrics.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
-import { normal } from "./noise.ts";
+import { drawBoxMullerNormal } from "./noise.ts";
 
 const ROW: Row = { ...makeRow({ intervals: 1, warmupIntervals: 0 }), intervals: [], stats: {} };
 const [READ] = ROW.perOperation;
@@ -64,10 +64,10 @@ const EAGER: Version = { nowMs: 1, laterMs: 0.01 };
 const POSTPONING: Version = { nowMs: 0.1, laterMs: 0.91 };
 const LAZY: Version = { nowMs: 0.1, laterMs: 20 };
 
-function measure(seed: number, version: Version = {}): RunSet {
+function generateRunSet(seed: number, version: Version = {}): RunSet {
   const { nowMs = 1, laterMs = 0.01, memoryBytes = 1e8, runs = 10 } = version;
   const random = new Random(seed);
-  const noise = () => Math.exp(0.02 * normal(() => random.nextDouble()));
+  const noise = () => Math.exp(0.02 * drawBoxMullerNormal(() => random.nextDouble()));
   const rows = (version.benchmarks ?? ["fillrandom"]).flatMap((benchmark) => {
     return Array.from({ length: runs }, (_, i): Row => {
       const [now, later] = [nowMs * noise(), laterMs * noise()];
@@ -92,37 +92,38 @@ const parseAll = (texts: readonly string[]) => {
   return texts.length === 0 ? undefined : texts.map((text) => parseMetricRequest(text)!);
 };
 
-function gate(base: RunSet, head: RunSet, ...texts: string[]): GateEvaluation {
+function runGate(base: RunSet, head: RunSet, ...texts: string[]): GateEvaluation {
   const options = { rules: DEFAULT_RULES, allowDifferent: false };
   return evaluateRunSets(base, head, { ...options, wanted: parseAll(texts) });
 }
 
-async function gateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
+async function runGateAb(version: (side: Side, count: number) => Version, ...texts: string[]) {
   let count = 0;
-  const judgement = await runTrial({
+  const evaluation = await runTrial({
     rules: DEFAULT_RULES,
     allowDifferent: false,
     maxRuns: 20,
     wanted: parseAll(texts),
     measure: createSequentialMeasurer(async (side) =>
-      measure(++count, { ...version(side, count), runs: 1 }),
+      generateRunSet(++count, { ...version(side, count), runs: 1 }),
     ),
   });
-  return judgement!;
+  return evaluation!;
 }
 
 const listGated = ({ metrics }: GateEvaluation) => metrics.map(({ head }) => head.metricName);
-const save = (set: RunSet) => parseBaseline(JSON.parse(formatBaseline(set)), "baseline.json");
+const roundTripBaseline = (set: RunSet) =>
+  parseBaseline(JSON.parse(formatBaseline(set)), "baseline.json");
 /** Keeps only the speed metrics, which are all that earlier releases stored. */
-const keepSpeed = (set: RunSet): RunSet => {
+const keepSpeedMetrics = (set: RunSet): RunSet => {
   return { ...set, metrics: set.metrics.filter(({ metricName }) => isSpeedMetric(metricName)) };
 };
-const readOnly = (found: number) => (): Partial<Row> => {
-  const OK = found * READ!.count;
+const createReadOnlyOverride = (foundFraction: number) => (): Partial<Row> => {
+  const OK = foundFraction * READ!.count;
   return { perOperation: [{ ...READ!, returns: { OK, NOT_FOUND: READ!.count - OK } }] };
 };
 
-const base = measure(1, EAGER);
+const base = generateRunSet(1, EAGER);
 
 describe("a benchmark that writes", () => {
   test.each([
@@ -132,28 +133,32 @@ describe("a benchmark that writes", () => {
     ["is faster", { nowMs: 0.5 }, "improved"],
     ["postpones compactions, but is faster overall", { nowMs: 0.1, laterMs: 0.4 }, "improved"],
   ])("gets the right verdict for a commit that %s", async (_, version, verdict) => {
-    expect(gate(base, measure(2, version)).verdict).toBe(verdict);
-    expect(gate(save(base), save(measure(2, version))).verdict).toBe(verdict);
-    expect((await gateAb((side) => (side === "base" ? EAGER : version))).verdict).toBe(verdict);
+    expect(runGate(base, generateRunSet(2, version)).verdict).toBe(verdict);
+    expect(
+      runGate(roundTripBaseline(base), roundTripBaseline(generateRunSet(2, version))).verdict,
+    ).toBe(verdict);
+    expect((await runGateAb((side) => (side === "base" ? EAGER : version))).verdict).toBe(verdict);
   });
 
   test("unfinished compactions are not an improvement, nor by themselves a regression", () => {
-    const never: Version = { nowMs: 0.1, over: () => ({ compactionLeftBytes: 1e9 }) };
-    expect(gate(base, measure(2, never)).verdict).toBe("insufficient");
-    expect(gate(measure(1, never), measure(2, never)).verdict).toBe("unchanged");
+    const neverCompacting: Version = { nowMs: 0.1, over: () => ({ compactionLeftBytes: 1e9 }) };
+    expect(runGate(base, generateRunSet(2, neverCompacting)).verdict).toBe("insufficient");
+    expect(
+      runGate(generateRunSet(1, neverCompacting), generateRunSet(2, neverCompacting)).verdict,
+    ).toBe("unchanged");
   });
 
   test("a head that postpones compactions does not pass because they are noisy", () => {
     const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 === 0 ? 5000 : 100 } });
-    expect(gate(base, measure(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
+    expect(runGate(base, generateRunSet(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
   });
 
   test("postponing does not improve even a named rate, but a better tail latency does", () => {
-    const named = gate(base, measure(2, POSTPONING), "opsPerSec");
+    const named = runGate(base, generateRunSet(2, POSTPONING), "opsPerSec");
     expect(named.verdict).toBe("unchanged");
     expect(formatGateText(named)).toContain("head postpones compactions");
     const over = (run: number) => ({ latencyNs: { ...ROW.latencyNs!, p50: 1e6, p99: 2e6 + run } });
-    expect(gate(base, measure(2, { over })).verdict).toBe("improved");
+    expect(runGate(base, generateRunSet(2, { over })).verdict).toBe("improved");
   });
 
   test.each([
@@ -165,9 +170,9 @@ describe("a benchmark that writes", () => {
     "with %i benchmarks, settledOpsPerSec displaces no metric, and %i runs suffice",
     (count, runs) => {
       const benchmarks = [..."abcdefg"].slice(0, count);
-      const [one, two] = [1, 2].map((nowMs) => measure(nowMs, { nowMs, benchmarks, runs }));
-      const before = gate(keepSpeed(one!), keepSpeed(two!));
-      const after = toGateDocument(gate(one!, two!)).metrics;
+      const [one, two] = [1, 2].map((nowMs) => generateRunSet(nowMs, { nowMs, benchmarks, runs }));
+      const before = runGate(keepSpeedMetrics(one!), keepSpeedMetrics(two!));
+      const after = toGateDocument(runGate(one!, two!)).metrics;
       expect(before.verdict).toBe("regressed");
       expect(after.slice(0, before.metrics.length)).toEqual(toGateDocument(before).metrics);
       expect(after.slice(before.metrics.length).map(({ name }) => name)).toEqual(
@@ -179,11 +184,11 @@ describe("a benchmark that writes", () => {
   test("a read-only benchmark is gated on opsPerSec, p99 and p50 only", () => {
     const rows = [1, 2].map((run) => ({ ...ROW, run, perOperation: [READ!] }));
     const set = toRunSet(makeResult(rows));
-    expect(listGated(gate(set, set))).toEqual(["opsPerSec", "p99", "p50"]);
+    expect(listGated(runGate(set, set))).toEqual(["opsPerSec", "p99", "p50"]);
   });
 
   test("a baseline without settledOpsPerSec is compared on speed only, with a note", () => {
-    const found = gate(save(keepSpeed(base)), measure(2, LAZY));
+    const found = runGate(roundTripBaseline(keepSpeedMetrics(base)), generateRunSet(2, LAZY));
     expect([found.verdict, listGated(found)]).toEqual(["improved", ["opsPerSec", "p99", "p50"]]);
     expect(found.notes.join()).toContain("base has no settledOpsPerSec");
   });
@@ -191,17 +196,17 @@ describe("a benchmark that writes", () => {
 
 describe("a named metric", () => {
   test("fails for doubled memory only if memory is named, in every output format", () => {
-    const head = measure(2, { memoryBytes: 2e8 });
-    expect(gate(base, head).verdict).toBe("unchanged");
-    expect(gate(base, head, "fillrandom").metrics).toHaveLength(7);
-    expect(gate(base, measure(2, { memoryBytes: 1.1e8 }), "memory within 20 %").verdict).toBe(
-      "unchanged",
-    );
-    expect(gate(base, { ...head, gate: ["memory within 20 %"] }).verdict).toBe("regressed");
-    const found = gate(save(base), head, "memory within 20 %");
+    const head = generateRunSet(2, { memoryBytes: 2e8 });
+    expect(runGate(base, head).verdict).toBe("unchanged");
+    expect(runGate(base, head, "fillrandom").metrics).toHaveLength(7);
+    expect(
+      runGate(base, generateRunSet(2, { memoryBytes: 1.1e8 }), "memory within 20 %").verdict,
+    ).toBe("unchanged");
+    expect(runGate(base, { ...head, gate: ["memory within 20 %"] }).verdict).toBe("regressed");
+    const found = runGate(roundTripBaseline(base), head, "memory within 20 %");
     expect(formatGateMarkdown(found)).toMatch(/regressed: db fillrandom peakAnonymousBytes \+/);
     expect(formatGateJunit(found)).toMatch(/<failure.*from 9\d\.\d\sMiB to 1\d\d\sMiB/);
-    expect(gate(head, head, "memory < 150 MB").verdict).toBe("regressed");
+    expect(runGate(head, head, "memory < 150 MB").verdict).toBe("regressed");
   });
 
   test.each(METRICS)(
@@ -211,39 +216,41 @@ describe("a named metric", () => {
       const [low, high] = [0.1, 0.2].map((value): RunSet => {
         const values = [1, 2, 3, 4, 5, 6].map((run) => value + run / 1000);
         const runs = { ...base.metrics[0]!, name: `db fillrandom ${name}`, metricName: name, unit };
-        return save({ ...base, metrics: [{ ...runs, values }] });
+        return roundTripBaseline({ ...base, metrics: [{ ...runs, values }] });
       });
-      for (const each of [name, ...aliases]) {
-        const { verdict } = gate(low!, high!, `${each} within 20 %`);
-        expect(verdict, each).toBe(better === "lower" ? "regressed" : "improved");
+      for (const alias of [name, ...aliases]) {
+        const { verdict } = runGate(low!, high!, `${alias} within 20 %`);
+        expect(verdict, alias).toBe(better === "lower" ? "regressed" : "improved");
       }
     },
   );
 
   test("from stats fails on a change in either direction, and accepts two limits", () => {
-    const [few, many] = [10, 20].map((files) => measure(1, { over: () => ({ stats: { files } }) }));
-    expect(gate(save(few!), many!, "stats.files").verdict).toBe("regressed");
-    expect(gate(many!, few!, "stats.files").verdict).toBe("regressed");
-    expect(gate(few!, few!, "stats.files < 10", "stats.files > 10").verdict).toBe("unchanged");
-    expect(gate(few!, few!, "stats.files < 30", "stats.files > 11").verdict).toBe("regressed");
+    const [few, many] = [10, 20].map((files) =>
+      generateRunSet(1, { over: () => ({ stats: { files } }) }),
+    );
+    expect(runGate(roundTripBaseline(few!), many!, "stats.files").verdict).toBe("regressed");
+    expect(runGate(many!, few!, "stats.files").verdict).toBe("regressed");
+    expect(runGate(few!, few!, "stats.files < 10", "stats.files > 10").verdict).toBe("unchanged");
+    expect(runGate(few!, few!, "stats.files < 30", "stats.files > 11").verdict).toBe("regressed");
   });
 
   test("does not pass if it is missing on one side", () => {
-    const old = keepSpeed(base);
-    const found = gate(old, base, "p99", "memory");
+    const old = keepSpeedMetrics(base);
+    const found = runGate(old, base, "p99", "memory");
     expect(found.verdict).toBe("insufficient");
     expect(formatGateText(found)).toContain("base has no peakAnonymousBytes");
-    expect(gate(base, old, "memory < 1 GB").verdict).toBe("insufficient");
-    expect(gate(old, base, "memory < 1 GB").verdict).toBe("unchanged");
-    expect(() => gate(old, old, "p99", "memory")).toThrow('no metric matches "memory"');
+    expect(runGate(base, old, "memory < 1 GB").verdict).toBe("insufficient");
+    expect(runGate(old, base, "memory < 1 GB").verdict).toBe("unchanged");
+    expect(() => runGate(old, old, "p99", "memory")).toThrow('no metric matches "memory"');
   });
 
   test("does not pass if it is unusable in one run, while speed is still compared", () => {
     const over = (run: number) => ({
       stats: { writeAmplification: 3, compactionDebtBytes: run === 4 ? 1e9 : 0 },
     });
-    const set = measure(1, { over });
-    const found = gate(set, set, "opsPerSec", "writeAmplification < 5x");
+    const set = generateRunSet(1, { over });
+    const found = runGate(set, set, "opsPerSec", "writeAmplification < 5x");
     expect(found.metrics.map(({ verdict }) => verdict)).toEqual(["unchanged", "insufficient"]);
     expect(found.metrics[1]!.reason).toContain("1 of 10 runs of head: compactions were behind");
   });
@@ -260,8 +267,8 @@ describe("a named metric", () => {
     ["p99 memory < 5 ms", ["p99"], undefined],
     ["memory memory", ["peakAnonymousBytes"], undefined],
   ])("is distinguished from the engine named memory: %s", (text, gated, reading) => {
-    const set = measure(1, { over: () => ({ engine: "memory" }) });
-    const found = gate(set, set, text);
+    const set = generateRunSet(1, { over: () => ({ engine: "memory" }) });
+    const found = runGate(set, set, text);
     expect(listGated(found)).toEqual(gated);
     expect(/was read as (\w+ \w+)/.exec(found.notes.join())?.[1]).toBe(reading);
   });
@@ -280,13 +287,13 @@ describe("a named metric", () => {
 
 describe("a metric with zeros", () => {
   const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
-  const failing = (errors: (run: number) => number) => {
-    return measure(1, { over: (run) => ({ faults, errors: errors(run), succeeded: 1 }) });
+  const createSetWithErrors = (errors: (run: number) => number) => {
+    return generateRunSet(1, { over: (run) => ({ faults, errors: errors(run), succeeded: 1 }) });
   };
   const sets = {
-    none: failing(() => 0),
-    once: failing((run) => (run === 3 ? 7 : 0)),
-    always: failing((run) => run),
+    none: createSetWithErrors(() => 0),
+    once: createSetWithErrors((run) => (run === 3 ? 7 : 0)),
+    always: createSetWithErrors((run) => run),
   };
 
   test.each([
@@ -298,13 +305,13 @@ describe("a metric with zeros", () => {
     ["none", "once", "errors = 0", "regressed"],
     ["none", "once", "errors <= 7", "unchanged"],
   ] as const)("from %s to %s, %s is %s", (before, after, text, verdict) => {
-    const found = gate(save(sets[before]), sets[after], text);
+    const found = runGate(roundTripBaseline(sets[before]), sets[after], text);
     expect(found.verdict).toBe(verdict);
     expect(formatGateText(found) + formatGateJunit(found)).not.toMatch(/NaN|Infinity/);
   });
 
   test("one run with errors fails gate ab without a second round", async () => {
-    const found = await gateAb((_, count) => {
+    const found = await runGateAb((_, count) => {
       return { over: () => ({ faults, errors: count === 2 ? 1 : 0, succeeded: 1 }) };
     }, "errors = 0");
     expect(found.verdict).toBe("regressed");
@@ -314,28 +321,33 @@ describe("a metric with zeros", () => {
 describe("a head that is faster because it does different work is not an improvement", () => {
   test("when its rows are not comparable, even in only one run of gate ab", async () => {
     const over = () => ({ incomparable: "it found 0 keys, whereas other stores found 400" });
-    const found = gate(base, measure(2, { nowMs: 0.1, over }));
+    const found = runGate(base, generateRunSet(2, { nowMs: 0.1, over }));
     expect(found.verdict).toBe("insufficient");
     expect(found.notes.join()).toContain("it found 0 keys");
-    const trial = await gateAb((side, count) => {
+    const trial = await runGateAb((side, count) => {
       return side === "base" ? EAGER : { nowMs: 0.1, ...(count === 2 && { over }) };
     });
     expect(trial.verdict).toBe("insufficient");
   });
 
   test("when its reads find no keys, even with no other store in the result", () => {
-    const blind = measure(2, { nowMs: 0.1, over: readOnly(0) });
-    const found = gate(save(measure(1, { over: readOnly(1) })), blind);
+    const blind = generateRunSet(2, { nowMs: 0.1, over: createReadOnlyOverride(0) });
+    const found = runGate(
+      roundTripBaseline(generateRunSet(1, { over: createReadOnlyOverride(1) })),
+      blind,
+    );
     expect(found.verdict).toBe("insufficient");
     expect(found.metrics[0]!.reason).toContain(
       "0 % of the reads found their record, compared with 100 %",
     );
-    expect(gate(measure(1, { over: readOnly(0) }), blind).verdict).toBe("improved");
+    expect(runGate(generateRunSet(1, { over: createReadOnlyOverride(0) }), blind).verdict).toBe(
+      "improved",
+    );
   });
 
   test("but runs that the time limit ended still count", () => {
-    const head = measure(2, { nowMs: 0.5, over: () => ({ cutShortOf: ROW.operations }) });
-    expect(gate(base, head).verdict).toBe("improved");
+    const head = generateRunSet(2, { nowMs: 0.5, over: () => ({ cutShortOf: ROW.operations }) });
+    expect(runGate(base, head).verdict).toBe("improved");
   });
 });
 
@@ -354,10 +366,10 @@ describe("a history", () => {
    * Writes a history of 14 results, the last 5 of which measure the version `after`, and returns
    * its path.
    */
-  function record(before: Version, after: Version, keep = (set: RunSet, _: number) => set) {
+  function writeHistory(before: Version, after: Version, keep = (set: RunSet, _: number) => set) {
     const file = path.join(dir, `${files++}.sqlite`);
     const sets = Array.from({ length: 14 }, (_, i) => {
-      const set = measure(i, { ...(i < 9 ? before : after), runs: 2 });
+      const set = generateRunSet(i, { ...(i < 9 ? before : after), runs: 2 });
       return keep({ ...set, commit: `c${i}`, startedAt: `2026-01-${10 + i}` }, i);
     });
     addToHistory(file, sets);
@@ -374,15 +386,20 @@ describe("a history", () => {
     ["postponed compactions", EAGER, POSTPONING, "unchanged"],
     ["more work postponed than saved", EAGER, LAZY, "regressed"],
     ["a faster store", EAGER, { nowMs: 0.5 }, "improved"],
-    ["no key found", { over: readOnly(1) }, { nowMs: 0.5, over: readOnly(0) }, "insufficient"],
+    [
+      "no key found",
+      { over: createReadOnlyOverride(1) },
+      { nowMs: 0.5, over: createReadOnlyOverride(0) },
+      "insufficient",
+    ],
   ])("gets the right verdict for: %s", (_, before, after, verdict) => {
-    expect(getOverallTrendVerdict(analyze(record(before, after)))).toBe(verdict);
+    expect(getOverallTrendVerdict(analyze(writeHistory(before, after)))).toBe(verdict);
   });
 
   test("reveals doubled memory and new errors, and charts them in their units", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["n1"] }];
     const over = (errors: number) => () => ({ faults, errors });
-    const file = record({ over: over(0) }, { memoryBytes: 2e8, over: over(3) });
+    const file = writeHistory({ over: over(0) }, { memoryBytes: 2e8, over: over(3) });
     expect(getOverallTrendVerdict(analyze(file))).toBe("unchanged");
     const trends = analyze(file, "memory", "errors");
     expect(trends.map((trend) => [trend.verdict, toTrendChart(trend).y])).toEqual([
@@ -393,7 +410,7 @@ describe("a history", () => {
   });
 
   test("ignores a metric that some results are missing, unless it is named", () => {
-    const file = record(EAGER, LAZY, (set, i) => (i < 9 ? keepSpeed(set) : set));
+    const file = writeHistory(EAGER, LAZY, (set, i) => (i < 9 ? keepSpeedMetrics(set) : set));
     expect(getOverallTrendVerdict(analyze(file))).toBe("improved");
     expect(formatTrends(analyze(file))).toContain("the metric is missing from 9 of 14 results");
     expect(getOverallTrendVerdict(analyze(file, "p99", "memory"))).toBe("insufficient");
@@ -401,7 +418,7 @@ describe("a history", () => {
   });
 
   test("shows earlier releases only the metrics they know, and reads their files", () => {
-    const file = record(EAGER, EAGER);
+    const file = writeHistory(EAGER, EAGER);
     using database = new DatabaseSync(file);
     expect(database.prepare("SELECT DISTINCT figure FROM metrics").all()).toHaveLength(7);
     database.exec("DROP TABLE other_metrics");

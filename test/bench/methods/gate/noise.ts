@@ -13,35 +13,44 @@ export interface Noise {
 }
 
 /** The fraction of the drift that carries over to the next run. */
-const MEMORY = 0.95;
+const DRIFT_RETENTION = 0.95;
 
 /** @param slowdown the factor by which head is slower: with 1.1 it takes 10 % longer */
-export function noisyRuns(noise: Noise, slowdown: number, random: Random) {
-  const part = noise.variation * Math.SQRT1_2;
+export function createNoisyRuns(noise: Noise, slowdown: number, random: Random) {
+  const componentDeviation = noise.variation * Math.SQRT1_2;
   const next = () => random.nextDouble();
-  let drift = part * normal(next);
+  let drift = componentDeviation * drawBoxMullerNormal(next);
   return async (side: Side): Promise<RunSet> => {
-    drift = MEMORY * drift + Math.sqrt(1 - MEMORY ** 2) * part * normal(next);
+    drift =
+      DRIFT_RETENTION * drift +
+      Math.sqrt(1 - DRIFT_RETENTION ** 2) * componentDeviation * drawBoxMullerNormal(next);
     const outlier = next() < noise.outliers ? 1 + next() : 1;
-    const time = (side === "head" ? slowdown : 1) * outlier * Math.exp(part * normal(next) + drift);
-    const tail = Math.exp(noise.variation * normal(next));
-    return runOf({ opsPerSec: 1e5 / time, p99: 30_000 * time * tail, p50: 8000 * time });
+    const time =
+      (side === "head" ? slowdown : 1) *
+      outlier *
+      Math.exp(componentDeviation * drawBoxMullerNormal(next) + drift);
+    const tail = Math.exp(noise.variation * drawBoxMullerNormal(next));
+    return createSingleRunSet({
+      opsPerSec: 1e5 / time,
+      p99: 30_000 * time * tail,
+      p50: 8000 * time,
+    });
   };
 }
 
-function runOf(figures: {
+function createSingleRunSet(values: {
   readonly opsPerSec: number;
   readonly p99: number;
   readonly p50: number;
 }): RunSet {
   const of = "lsm readrandom";
-  const metrics = Object.entries(figures).map(([name, value]) => {
-    const figure = name as keyof typeof figures;
-    const unit = figure === "opsPerSec" ? ("ops/s" as const) : ("ns" as const);
+  const metrics = Object.entries(values).map(([name, value]) => {
+    const metricName = name as keyof typeof values;
+    const unit = metricName === "opsPerSec" ? ("ops/s" as const) : ("ns" as const);
     return {
-      name: `${of} ${figure}`,
+      name: `${of} ${metricName}`,
       of,
-      metricName: figure,
+      metricName,
       unit,
       conditions: [],
       values: [value],
@@ -55,6 +64,6 @@ function runOf(figures: {
  *
  * @param next draws a uniform value from 0 (inclusive) to 1 (exclusive)
  */
-export function normal(next: () => number): number {
+export function drawBoxMullerNormal(next: () => number): number {
   return Math.sqrt(-2 * Math.log(1 - next())) * Math.cos(2 * Math.PI * next());
 }

@@ -15,40 +15,40 @@ import {
 import { normalCdf, twoSidedP } from "../../../../reports/analysis/distributions.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { seededRandom } from "../../../reports/fixture.ts";
-import { normal } from "./noise.ts";
+import { drawBoxMullerNormal } from "./noise.ts";
 import { makeRunSet } from "./run-sets.ts";
 
-const upTo = (count: number, of: (i: number) => number) =>
-  Array.from({ length: count }, (_, i) => of(i));
+const createArray = (count: number, getValue: (i: number) => number) =>
+  Array.from({ length: count }, (_, i) => getValue(i));
 
 describe("the rank-sum test", () => {
   /**
    * Computes both one-sided p-values by enumerating every way to split the pooled values into two
    * samples.
    */
-  function enumerated(a: readonly number[], b: readonly number[]): [number, number] {
+  function enumerateP(a: readonly number[], b: readonly number[]): [number, number] {
     const pool = [...a, ...b];
-    const uOf = (chosen: readonly number[]) => {
+    const computeU = (chosen: readonly number[]) => {
       const rest = pool.filter((_, i) => !chosen.includes(i));
       const pairs = chosen.flatMap((i) =>
         rest.map((y) => (pool[i]! > y ? 1 : pool[i] === y ? 0.5 : 0)),
       );
-      return pairs.reduce((sum: number, each) => sum + each, 0);
+      return pairs.reduce((sum: number, wins) => sum + wins, 0);
     };
-    const own = uOf(upTo(a.length, (i) => i));
-    let [ways, less, greater] = [0, 0, 0];
-    const deal = (from: number, chosen: readonly number[]): void => {
+    const observed = computeU(createArray(a.length, (i) => i));
+    let [splits, less, greater] = [0, 0, 0];
+    const visitSplits = (from: number, chosen: readonly number[]): void => {
       if (chosen.length === a.length) {
-        const u = uOf(chosen);
-        ways++;
-        if (u <= own) less++;
-        if (u >= own) greater++;
+        const u = computeU(chosen);
+        splits++;
+        if (u <= observed) less++;
+        if (u >= observed) greater++;
         return;
       }
-      for (let i = from; i < pool.length; i++) deal(i + 1, [...chosen, i]);
+      for (let i = from; i < pool.length; i++) visitSplits(i + 1, [...chosen, i]);
     };
-    deal(0, []);
-    return [less / ways, greater / ways];
+    visitSplits(0, []);
+    return [less / splits, greater / splits];
   }
 
   test("p-values of small samples, with and without ties, match enumeration", () => {
@@ -56,10 +56,10 @@ describe("the rank-sum test", () => {
     for (let round = 0; round < 40; round++) {
       const values = round % 2 === 0 ? 4 : 1000;
       const draw = () => Math.floor(values * random());
-      const a = upTo(1 + (round % 5), draw);
-      const b = upTo(1 + ((round * 3) % 6), draw);
+      const a = createArray(1 + (round % 5), draw);
+      const b = createArray(1 + ((round * 3) % 6), draw);
       const { less, greater } = mannWhitney(a, b);
-      const [expectedLess, expectedGreater] = enumerated(a, b);
+      const [expectedLess, expectedGreater] = enumerateP(a, b);
       expect(less, `${a} against ${b}`).toBeCloseTo(expectedLess, 12);
       expect(greater, `${a} against ${b}`).toBeCloseTo(expectedGreater, 12);
     }
@@ -91,24 +91,24 @@ describe("the rank-sum test", () => {
     for (const [n, rows] of tables) {
       rows.forEach((row, index) => {
         const m = index + 1;
-        row.forEach((chance, u) => {
+        row.forEach((probability, u) => {
           if (u > n * m) return;
           // Build a first sample that wins exactly u of the pairs: its first values exceed as many
           // of the second sample as needed, and the rest are lowest.
-          const b = upTo(n, (i) => i + 0.5);
-          const a = upTo(m, (i) => -1 - i);
+          const b = createArray(n, (i) => i + 0.5);
+          const a = createArray(m, (i) => -1 - i);
           for (let left = u, i = 0; left > 0; i++, left -= Math.min(left, n))
             a[i] = Math.min(left, n) + i / 100;
           expect(mannWhitney(a, b).u).toBe(u);
-          expect(mannWhitney(a, b).less).toBeCloseTo(chance, 5);
+          expect(mannWhitney(a, b).less).toBeCloseTo(probability, 5);
         });
       });
     }
   });
 
   test("matches R for samples of several hundred values", () => {
-    const one = upTo(500, (i) => 2 * i);
-    const two = upTo(600, (i) => 2 * i - 41);
+    const one = createArray(500, (i) => 2 * i);
+    const two = createArray(600, (i) => 2 * i - 41);
     const three = two.map((value, i) => (i < 30 ? one[i]! : value));
     const found = mannWhitney(one, two);
     expect(found.u).toBe(135_250);
@@ -153,13 +153,13 @@ describe("the rank-sum test", () => {
      * Returns the rank, among the sorted pairwise ratios, of the lower end of the interval. Ratio n
      * is e^(n / 10).
      */
-    const pairsBeyond = (sizeA: number, sizeB: number, tail: number): number => {
-      const base = upTo(sizeA, (i) => Math.exp(-i / 10));
-      const head = upTo(sizeB, (i) => Math.exp((i * sizeA) / 10));
+    const findLowerRank = (sizeA: number, sizeB: number, tail: number): number => {
+      const base = createArray(sizeA, (i) => Math.exp(-i / 10));
+      const head = createArray(sizeB, (i) => Math.exp((i * sizeA) / 10));
       return Math.round(10 * Math.log(computeUnpairedShift(base, head, 2 * tail).interval![0])) + 1;
     };
     for (const tail of [0.0005, 0.005, 0.025]) {
-      const [exact, normal] = [pairsBeyond(50, 50, tail), pairsBeyond(51, 50, tail)];
+      const [exact, normal] = [findLowerRank(50, 50, tail), findLowerRank(51, 50, tail)];
       expect(Math.abs(normal - exact) / exact).toBeLessThan(0.04);
     }
   });
@@ -171,11 +171,11 @@ describe("the unpaired shift", () => {
       [1, 2, 3, 4, 5, 6],
       [2, 4, 6, 8, 10, 12],
     ];
-    const there = computeUnpairedShift(base, head, 0.05);
-    const back = computeUnpairedShift(head, base, 0.05);
-    expect(there.ratio).toBeCloseTo(2, 12);
-    expect(there.ratio * back.ratio).toBeCloseTo(1, 12);
-    expect(there.interval![0] * back.interval![1]).toBeCloseTo(1, 12);
+    const forward = computeUnpairedShift(base, head, 0.05);
+    const backward = computeUnpairedShift(head, base, 0.05);
+    expect(forward.ratio).toBeCloseTo(2, 12);
+    expect(forward.ratio * backward.ratio).toBeCloseTo(1, 12);
+    expect(forward.interval![0] * backward.interval![1]).toBeCloseTo(1, 12);
   });
 
   test("has an interval that excludes 1 exactly when the test finds a difference", () => {
@@ -183,8 +183,8 @@ describe("the unpaired shift", () => {
     let found = 0;
     for (let round = 0; round < 300; round++) {
       const factor = 1 + 0.3 * random();
-      const base = upTo(8, () => 1 + 0.2 * random());
-      const head = upTo(9, () => factor * (1 + 0.2 * random()));
+      const base = createArray(8, () => 1 + 0.2 * random());
+      const head = createArray(9, () => factor * (1 + 0.2 * random()));
       const { interval } = computeUnpairedShift(base, head, 0.01);
       const isFound = mannWhitney(base, head).twoSided <= 0.01;
       expect(interval![0] > 1 || interval![1] < 1).toBe(isFound);
@@ -235,20 +235,20 @@ test("p is 1 for t = 0, and vanishes for an infinite t", () => {
 // cancelling noise that both sides share.
 
 /** Computes the two-sided p-value by enumerating every assignment of signs to the differences. */
-function enumerated(ratios: readonly number[]): number {
+function enumerateP(ratios: readonly number[]): number {
   const logs = ratios.map(Math.log).filter((log) => log !== 0);
   const sizes = logs.map(Math.abs);
   const rank = (size: number) => {
     const below = sizes.filter((other) => other < size).length;
     return below + (sizes.filter((other) => other === size).length + 1) / 2;
   };
-  const sumOf = (isAbove: (i: number) => boolean) =>
+  const sumRanks = (isAbove: (i: number) => boolean) =>
     sizes.reduce((sum, size, i) => sum + (isAbove(i) ? rank(size) : 0), 0);
-  const half = sumOf(() => true) / 2;
-  const own = Math.abs(sumOf((i) => logs[i]! > 0) - half);
+  const half = sumRanks(() => true) / 2;
+  const observed = Math.abs(sumRanks((i) => logs[i]! > 0) - half);
   let found = 0;
   for (let signs = 0; signs < 2 ** logs.length; signs++) {
-    if (Math.abs(sumOf((i) => ((signs >> i) & 1) === 1) - half) >= own) found++;
+    if (Math.abs(sumRanks((i) => ((signs >> i) & 1) === 1) - half) >= observed) found++;
   }
   return found / 2 ** logs.length;
 }
@@ -261,7 +261,7 @@ test("p-values of small samples, with and without ties, match enumeration", () =
       const size = 1 + Math.floor(steps * random.nextDouble()) / steps;
       return random.nextDouble() < 0.4 ? 1 / size : size;
     });
-    expect(signedRank(ratios), String(ratios)).toBeCloseTo(enumerated(ratios), 12);
+    expect(signedRank(ratios), String(ratios)).toBeCloseTo(enumerateP(ratios), 12);
   }
 });
 
@@ -279,7 +279,7 @@ test("the paired interval excludes 1 exactly when the test finds a difference", 
   for (let round = 0; round < 200; round++) {
     const factor = 1 + 0.1 * random.nextDouble();
     const ratios = Array.from({ length: 10 }, () => {
-      return factor * Math.exp(0.05 * normal(() => random.nextDouble()));
+      return factor * Math.exp(0.05 * drawBoxMullerNormal(() => random.nextDouble()));
     });
     const { ratio, interval } = computePairedShift(ratios, 0.01);
     const isFound = signedRank(ratios) <= 0.01;
@@ -295,7 +295,7 @@ test("the paired interval excludes 1 exactly when the test finds a difference", 
 test("pairing detects a 10 % slowdown under 50 % noise that both sides share", () => {
   const random = new Random(11);
   const shared = Array.from({ length: 12 }, () => {
-    return Math.exp(0.5 * normal(() => random.nextDouble()));
+    return Math.exp(0.5 * drawBoxMullerNormal(() => random.nextDouble()));
   });
   const sides = [1, 1.1].map((slowdown, side) => {
     const set = makeRunSet({ seed: side + 1, runs: 12, noise: 0.02, slowdown });
@@ -306,7 +306,7 @@ test("pairing detects a 10 % slowdown under 50 % noise that both sides share", (
     });
     return { ...set, metrics };
   });
-  const verdictOf = (isPaired: boolean) => {
+  const evaluate = (isPaired: boolean) => {
     const rules = { ...DEFAULT_RULES, ...(isPaired && { isPaired }) };
     return evaluateRunSets(sides[0]!, sides[1]!, {
       rules,
@@ -314,17 +314,17 @@ test("pairing detects a 10 % slowdown under 50 % noise that both sides share", (
       allowDifferent: false,
     });
   };
-  expect(verdictOf(true).verdict).toBe("regressed");
-  const lame = {
+  expect(evaluate(true).verdict).toBe("regressed");
+  const missingOneRun = {
     ...sides[0]!,
     metrics: sides[0]!.metrics.map((metric) => ({ ...metric, values: metric.values.slice(1) })),
   };
   const rules = { ...DEFAULT_RULES, isPaired: true } as const;
-  const found = evaluateRunSets(lame, sides[1]!, {
+  const found = evaluateRunSets(missingOneRun, sides[1]!, {
     rules,
     wanted: undefined,
     allowDifferent: false,
   });
   expect(found.metrics[0]!.reason).toBe("some pairs have only one usable run");
-  expect(verdictOf(false).verdict).not.toBe("regressed");
+  expect(evaluate(false).verdict).not.toBe("regressed");
 });

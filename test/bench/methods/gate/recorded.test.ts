@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { DEFAULT_RULES, evaluateRunSets } from "../../../../bench/methods/gate/evaluation.ts";
 import { parseBaseline, parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
-function judged(name: string) {
+function evaluateRecording(name: string) {
   const [base, head] = ["base", "head"].map((side) => {
     const file = new URL(`./recorded/${name}-${side}.json`, import.meta.url);
     return parseBaseline(JSON.parse(fs.readFileSync(file, "utf8")), file.pathname);
@@ -18,11 +18,11 @@ function judged(name: string) {
 }
 
 test("the same version on both sides is unchanged", () => {
-  expect(judged("same").verdict).toBe("unchanged");
+  expect(evaluateRecording("same").verdict).toBe("unchanged");
 });
 
 test("a head that is 20 % slower has regressed by about that much", () => {
-  const { verdict, metrics } = judged("slower");
+  const { verdict, metrics } = evaluateRecording("slower");
   expect(verdict).toBe("regressed");
   expect(1 / metrics[0]!.ratio!).toBeGreaterThan(1.1);
   expect(1 / metrics[0]!.ratio!).toBeLessThan(1.3);

@@ -2,7 +2,7 @@
 
 import type { MetricRuns, RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { normal } from "./noise.ts";
+import { drawBoxMullerNormal } from "./noise.ts";
 
 export interface SetOptions {
   readonly seed: number;
@@ -21,13 +21,13 @@ export function makeRunSet(options: SetOptions): RunSet {
   const of = "lsm readrandom";
   const rates = Array.from(
     { length: runs },
-    () => 1e5 / slowdown / Math.exp(noise * normal(() => random.nextDouble())),
+    () => 1e5 / slowdown / Math.exp(noise * drawBoxMullerNormal(() => random.nextDouble())),
   );
-  const about = { of, conditions };
+  const common = { of, conditions };
   const metrics: MetricRuns[] = [
-    { ...about, name: `${of} opsPerSec`, metricName: "opsPerSec", unit: "ops/s", values: rates },
+    { ...common, name: `${of} opsPerSec`, metricName: "opsPerSec", unit: "ops/s", values: rates },
     {
-      ...about,
+      ...common,
       name: `${of} p99`,
       metricName: "p99",
       unit: "ns",

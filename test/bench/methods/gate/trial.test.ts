@@ -11,24 +11,24 @@ import {
 } from "../../../../bench/methods/gate/trial.ts";
 import type { GateVerdict } from "../../../../reports/model/gate.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { type Noise, noisyRuns } from "./noise.ts";
+import { createNoisyRuns, type Noise } from "./noise.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
 
 const rules = { rules: DEFAULT_RULES, wanted: undefined, allowDifferent: false, maxRuns: 20 };
 
-function trial(
+function runSequentialTrial(
   measure: Parameters<typeof createSequentialMeasurer>[0],
-  onLook?: (look: InterimAnalysis) => void,
+  onAnalysis?: (analysis: InterimAnalysis) => void,
 ) {
   return runTrial({
     ...rules,
     measure: createSequentialMeasurer(measure),
-    ...(onLook && { onAnalysis: onLook }),
+    ...(onAnalysis && { onAnalysis }),
   });
 }
 
-async function count(trials: number, noise: Noise, slowdown: number) {
+async function countVerdicts(trials: number, noise: Noise, slowdown: number) {
   const random = new Random(1).split(`${noise.variation} ${noise.outliers} ${slowdown}`);
   const verdicts: Record<GateVerdict, number> = {
     regressed: 0,
@@ -39,28 +39,28 @@ async function count(trials: number, noise: Noise, slowdown: number) {
   };
   let runs = 0;
   for (let i = 0; i < trials; i++) {
-    const measure = noisyRuns(noise, slowdown, random.split(i));
-    const judgement = await trial((side) => {
+    const measure = createNoisyRuns(noise, slowdown, random.split(i));
+    const evaluation = await runSequentialTrial((side) => {
       runs++;
       return measure(side);
     });
-    verdicts[judgement!.verdict]++;
+    verdicts[evaluation!.verdict]++;
   }
-  return { ...verdicts, runsASide: runs / trials / 2 };
+  return { ...verdicts, runsPerSide: runs / trials / 2 };
 }
 
 describe("error rates on simulated pairs of versions", () => {
   const noises = [0.03, 0.05, 0.1, 0.15].map((variation) => ({ variation, outliers: 0.03 }));
-  const [same, slower] = isNightly ? [5000, 2000] : [100, 50];
+  const [equalPairCount, slowerPairCount] = isNightly ? [5000, 2000] : [100, 50];
 
   test.each(noises)(
     "equal versions rarely raise an alarm, at variation $variation",
     async (noise) => {
-      const found = await count(same, noise, 1);
+      const found = await countVerdicts(equalPairCount, noise, 1);
       if (isNightly) console.log("same", noise.variation, JSON.stringify(found));
       // Regular runs simulate 100 pairs, so at most one false alarm is allowed.
-      expect(found.regressed).toBeLessThanOrEqual(0.01 * same);
-      expect(found.unchanged).toBeGreaterThan(0.95 * same);
+      expect(found.regressed).toBeLessThanOrEqual(0.01 * equalPairCount);
+      expect(found.unchanged).toBeGreaterThan(0.95 * equalPairCount);
     },
   );
 
@@ -68,10 +68,10 @@ describe("error rates on simulated pairs of versions", () => {
     "detects a slowdown by a factor of %f",
     async (slowdown) => {
       for (const noise of isNightly ? noises : [noises[1]!]) {
-        const found = await count(slower, noise, slowdown);
+        const found = await countVerdicts(slowerPairCount, noise, slowdown);
         if (isNightly) console.log(slowdown, noise.variation, JSON.stringify(found));
         if (slowdown < 1.1 || noise.variation > 0.05) continue;
-        expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slower);
+        expect(found.regressed).toBeGreaterThanOrEqual(0.95 * slowerPairCount);
       }
     },
   );
@@ -81,10 +81,12 @@ describe("runTrial", () => {
   const quiet: Noise = { variation: 0.02, outliers: 0 };
 
   test("ends a round at the first check if clear, and confirms a change in a second", async () => {
-    const looks: InterimAnalysis[] = [];
-    const found = await trial(noisyRuns(quiet, 2, new Random(1)), (look) => looks.push(look));
+    const analyses: InterimAnalysis[] = [];
+    const found = await runSequentialTrial(createNoisyRuns(quiet, 2, new Random(1)), (analysis) =>
+      analyses.push(analysis),
+    );
     expect(found!.verdict).toBe("regressed");
-    expect(looks.map(({ round, runs }) => [round, runs])).toEqual([
+    expect(analyses.map(({ round, runs }) => [round, runs])).toEqual([
       [1, 8],
       [2, 8],
     ]);
@@ -92,39 +94,44 @@ describe("runTrial", () => {
 
   test("continues paired runs until they can decide the three default metrics", async () => {
     for (let seed = 0; seed < 20; seed++) {
-      const looks: number[] = [];
+      const analyses: number[] = [];
       const found = await runTrial({
         ...rules,
         rules: { ...DEFAULT_RULES, isPaired: true },
-        measure: createSequentialMeasurer(noisyRuns(quiet, 1, new Random(seed))),
-        onAnalysis: ({ runs }) => looks.push(runs),
+        measure: createSequentialMeasurer(createNoisyRuns(quiet, 1, new Random(seed))),
+        onAnalysis: ({ runs }) => analyses.push(runs),
       });
       expect({ seed, verdict: found!.verdict }).toEqual({ seed, verdict: "unchanged" });
-      expect(looks.slice(0, 2)).toEqual([8, 12]);
+      expect(analyses.slice(0, 2)).toEqual([8, 12]);
     }
   });
 
   test("keeps the total error rate of all checks in both rounds at the allowed level", async () => {
-    const looks: InterimAnalysis[] = [];
-    await trial(noisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)), (look) => {
-      looks.push(look);
-    });
-    const alphas = looks.map(({ evaluation }) => evaluation.rules.alpha);
-    expect(looks.map(({ runs }) => runs)).toEqual([8, 12, 16, 20]);
+    const analyses: InterimAnalysis[] = [];
+    await runSequentialTrial(
+      createNoisyRuns({ variation: 0.15, outliers: 0 }, 1, new Random(3)),
+      (analysis) => {
+        analyses.push(analysis);
+      },
+    );
+    const alphas = analyses.map(({ evaluation }) => evaluation.rules.alpha);
+    expect(analyses.map(({ runs }) => runs)).toEqual([8, 12, 16, 20]);
     expect(alphas.reduce((sum, alpha) => sum + alpha) ** 2).toBeCloseTo(DEFAULT_RULES.alpha, 12);
   });
 
   test("attributes a change that reverses between the rounds to chance", async () => {
-    const [slow, quick] = [2, 0.5].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
+    const [slow, quick] = [2, 0.5].map((slowdown) =>
+      createNoisyRuns(quiet, slowdown, new Random(1)),
+    );
     let runs = 0;
-    const found = await trial((side) => (runs++ < 16 ? slow! : quick!)(side));
+    const found = await runSequentialTrial((side) => (runs++ < 16 ? slow! : quick!)(side));
     expect(found!.verdict).toBe("unchanged");
   });
 
   test("attributes a change in only the first round to chance, and reports that", async () => {
-    const [slow, even] = [2, 1].map((slowdown) => noisyRuns(quiet, slowdown, new Random(1)));
+    const [slow, even] = [2, 1].map((slowdown) => createNoisyRuns(quiet, slowdown, new Random(1)));
     let runs = 0;
-    const found = await trial((side) => (runs++ < 16 ? slow! : even!)(side));
+    const found = await runSequentialTrial((side) => (runs++ < 16 ? slow! : even!)(side));
     expect(found!.verdict).toBe("unchanged");
     expect(found!.metrics[0]!.reason).toContain(
       "regressed in the first round but not in the second",
@@ -134,8 +141,8 @@ describe("runTrial", () => {
   test("does not let an improved metric hide a regressed one", async () => {
     const verdicts = new Map<string, number>();
     for (let seed = 0; seed < 20; seed++) {
-      const runs = noisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
-      const found = await trial(async (side) => {
+      const runs = createNoisyRuns({ variation: 0.1, outliers: 0 }, 1, new Random(seed));
+      const found = await runSequentialTrial(async (side) => {
         const run = (await runs(side))!;
         const factor = { opsPerSec: 2, p99: 1, p50: 1.25 } as Readonly<Record<string, number>>;
         const metrics = run.metrics.map((metric) => ({
@@ -152,8 +159,8 @@ describe("runTrial", () => {
 
   test("runs base, head, head, base, and has no verdict if interrupted", async () => {
     const sides: string[] = [];
-    const measure = noisyRuns(quiet, 1, new Random(1));
-    const found = await trial(async (side) => {
+    const measure = createNoisyRuns(quiet, 1, new Random(1));
+    const found = await runSequentialTrial(async (side) => {
       sides.push(side);
       return sides.length > 8 ? undefined : measure(side);
     });
@@ -162,9 +169,9 @@ describe("runTrial", () => {
   });
 
   test("reports incomparable versions after the first pair", async () => {
-    const measure = noisyRuns(quiet, 1, new Random(1));
+    const measure = createNoisyRuns(quiet, 1, new Random(1));
     let runs = 0;
-    const found = trial(async (side) => {
+    const found = runSequentialTrial(async (side) => {
       runs++;
       return { ...(await measure(side))!, machine: { CPU: side } };
     });

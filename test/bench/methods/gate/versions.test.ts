@@ -13,17 +13,17 @@ import { hasProc, hasProgram } from "../../../skips/skips.ts";
 import { cli } from "../../cli/run-cli.ts";
 
 let dir = "";
-let home = "";
+let originalCwd = "";
 
 beforeAll(() => {
-  home = process.cwd();
+  originalCwd = process.cwd();
   dir = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-versions-")));
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 describe("Checkout", () => {
-  const git = (...words: string[]) => {
-    const who = [
+  const git = (...args: string[]) => {
+    const identity = [
       "-c",
       "user.name=a",
       "-c",
@@ -31,16 +31,16 @@ describe("Checkout", () => {
       "-c",
       "advice.detachedHead=0",
     ];
-    return execFileSync("git", [...who, ...words], {
+    return execFileSync("git", [...identity, ...args], {
       cwd: path.join(dir, "repository"),
       encoding: "utf8",
     });
   };
-  const make = async (given: string, build?: string, from = "repository") => {
+  const buildCheckout = async (given: string, build?: string, from = "repository") => {
     process.chdir(path.join(dir, from));
     try {
-      const parts = { given, side: "base", parent: path.join(dir, "worktrees") };
-      const checkout = new Checkout({ ...parts, onStep: () => {} });
+      const options = { given, side: "base", parent: path.join(dir, "worktrees") };
+      const checkout = new Checkout({ ...options, onStep: () => {} });
       try {
         await checkout.build(build, new AbortController().signal);
         return checkout;
@@ -49,13 +49,13 @@ describe("Checkout", () => {
         throw error;
       }
     } finally {
-      process.chdir(home);
+      process.chdir(originalCwd);
     }
   };
   const close = (checkout: Checkout) => {
     process.chdir(path.join(dir, "repository"));
     checkout.close();
-    process.chdir(home);
+    process.chdir(originalCwd);
   };
 
   beforeAll(() => {
@@ -72,7 +72,7 @@ describe("Checkout", () => {
   });
 
   test("checks out and builds a commit, and leaves nothing behind", async () => {
-    const checkout = await make("HEAD~1", "cat version > built");
+    const checkout = await buildCheckout("HEAD~1", "cat version > built");
     expect(fs.readFileSync(path.join(checkout.dir, "built"), "utf8")).toBe("one");
     expect(fs.readFileSync(path.join(dir, "repository/version"), "utf8")).toBe("two");
     close(checkout);
@@ -81,28 +81,28 @@ describe("Checkout", () => {
   });
 
   test("uses the subdirectory that corresponds to the working directory", async () => {
-    const checkout = await make("HEAD", "true", "repository/deep");
+    const checkout = await buildCheckout("HEAD", "true", "repository/deep");
     expect(fs.readdirSync(checkout.dir)).toEqual(["file"]);
     close(checkout);
   });
 
   test("uses a directory as it is, and does not remove it", async () => {
     const folder = path.join(dir, "repository");
-    const checkout = await make(folder);
+    const checkout = await buildCheckout(folder);
     close(checkout);
     expect(checkout.dir).toBe(folder);
     expect(fs.existsSync(folder)).toBe(true);
   });
 
   test("reports an unknown version or a failed build, and leaves nothing behind", async () => {
-    await expect(make("v9")).rejects.toThrow(
+    await expect(buildCheckout("v9")).rejects.toThrow(
       '--base "v9" is neither a folder nor a commit; check the name, or run `git fetch`',
     );
-    await expect(make("--help")).rejects.toThrow("nor a commit");
-    await expect(make("v9", undefined, "worktrees")).rejects.toThrow(
+    await expect(buildCheckout("--help")).rejects.toThrow("nor a commit");
+    await expect(buildCheckout("v9", undefined, "worktrees")).rejects.toThrow(
       "the working directory is not in a git repository",
     );
-    const failing = make("HEAD", "echo TS2304; exit 3");
+    const failing = buildCheckout("HEAD", "echo TS2304; exit 3");
     await expect(failing).rejects.toThrow(/cannot build base: .* exited with code 3: TS2304/);
     expect(fs.readdirSync(path.join(dir, "worktrees"))).toEqual([]);
   });
@@ -110,25 +110,25 @@ describe("Checkout", () => {
 
 test("base is measured without the engines that only head has", async () => {
   const [base, head] = ["old", "new"].map((name) => path.join(dir, name)) as [string, string];
-  for (const each of [base, head]) {
-    fs.mkdirSync(each);
-    fs.copyFileSync("test/fixtures/base-engine.ts", path.join(each, "kept.ts"));
+  for (const versionDir of [base, head]) {
+    fs.mkdirSync(versionDir);
+    fs.copyFileSync("test/fixtures/base-engine.ts", path.join(versionDir, "kept.ts"));
   }
   fs.copyFileSync("test/fixtures/base-engine.ts", path.join(head, "added.ts"));
   fs.writeFileSync(path.join(head, "added.yaml"), "engine: memory\n");
   let builds = 0;
   const buildBase = async () => void builds++;
   const options = { base, head, signal: new AbortController().signal, buildBase };
-  const old = (...words: string[]) => getBaseArgs(words, options);
+  const toBaseArgs = (...args: string[]) => getBaseArgs(args, options);
   const rest = ["--records", "9"];
   const all = ["engines", "--engines", "memory,./kept.ts,./added.ts", ...rest];
-  expect(await old(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
-  expect(await old("engines", "--engines=./added.ts", ...rest)).toBeUndefined();
+  expect(await toBaseArgs(...all)).toEqual(["engines", "--engines", "memory,./kept.ts", ...rest]);
+  expect(await toBaseArgs("engines", "--engines=./added.ts", ...rest)).toBeUndefined();
   // A misspelled engine does not count as new: it is kept, so that the run reports the error.
-  const slip = ["engines", "--engines", "./aded.ts"];
-  expect(await old(...slip)).toEqual(slip);
-  expect(await old("run", "quorum")).toEqual(["run", "quorum"]);
-  await expect(old("run", "added.yaml")).rejects.toThrow("--build");
+  const typo = ["engines", "--engines", "./aded.ts"];
+  expect(await toBaseArgs(...typo)).toEqual(typo);
+  expect(await toBaseArgs("run", "quorum")).toEqual(["run", "quorum"]);
+  await expect(toBaseArgs("run", "added.yaml")).rejects.toThrow("--build");
   expect(builds).toBe(5);
 });
 
@@ -149,8 +149,8 @@ test("every run of an experiment gets its own directory, which is then removed",
 });
 
 test("a failed run reports its exit code and error", async () => {
-  const words = ["engines", "--engines", "nosuch"];
-  const run = measureRun({ dir, args: words, env: {}, signal: new AbortController().signal });
+  const args = ["engines", "--engines", "nosuch"];
+  const run = measureRun({ dir, args, env: {}, signal: new AbortController().signal });
   await expect(run).rejects.toThrow(/exited with code 64 .*nosuch/);
 });
 
@@ -159,7 +159,7 @@ test("a failed run reports its exit code and error", async () => {
  * side ran and on which cores. The verdict therefore depends on fixed values, however busy the
  * machine is.
  */
-const VERSION = `
+const FAKE_VERSION_SOURCE = `
 import fs from "node:fs";
 import path from "node:path";
 const side = path.basename(process.cwd());
@@ -175,16 +175,16 @@ process.stdout.write(JSON.stringify(result));
 
 describe("a pair of versions with fixed results", () => {
   let pair = "";
-  const measured = ["engines", "--engines", "memory", "--benchmarks", "readrandom"];
+  const benchmarkArgs = ["engines", "--engines", "memory", "--benchmarks", "readrandom"];
 
   beforeAll(async () => {
     pair = path.join(dir, "pair");
     for (const side of ["base", "head"]) {
       fs.mkdirSync(path.join(pair, side, "bench/cli"), { recursive: true });
-      fs.writeFileSync(path.join(pair, side, "bench/cli/main.ts"), VERSION);
+      fs.writeFileSync(path.join(pair, side, "bench/cli/main.ts"), FAKE_VERSION_SOURCE);
     }
     const tiny = ["--records", "50", "--operations", "100", "--warmup", "0", "--json"];
-    const { out } = await cli(...measured, ...tiny);
+    const { out } = await cli(...benchmarkArgs, ...tiny);
     fs.writeFileSync(path.join(pair, "result.json"), out);
   });
 
@@ -192,39 +192,42 @@ describe("a pair of versions with fixed results", () => {
     fs.rmSync(path.join(pair, "runs.log"), { force: true });
     const versions = ["--base", path.join(pair, "base"), "--head", path.join(pair, "head")];
     const rates = ["--base-env", "RATE=100000", "--head-env", `RATE=${headRate}`];
-    const judged = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
-    const words = [...versions, ...rates, ...judged, "--", ...measured];
-    const { exit, out, err } = await cli("gate", "ab", ...words);
+    const gateFlags = ["--runs", "10", "--metrics", "opsPerSec", "--json", ...flags];
+    const args = [...versions, ...rates, ...gateFlags, "--", ...benchmarkArgs];
+    const { exit, out, err } = await cli("gate", "ab", ...args);
     const lines = fs.readFileSync(path.join(pair, "runs.log"), "utf8").trim().split("\n");
-    const turns = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
-    return { exit, err, turns, judgement: JSON.parse(out) };
+    const runs = lines.map((line) => JSON.parse(line) as { side: string; cores?: string });
+    return { exit, err, runs, evaluation: JSON.parse(out) };
   }
 
   test("run alternately, and a slower head regresses in both rounds", async () => {
-    const { exit, err, turns, judgement } = await compare(50_000);
-    expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
-    expect(judgement.metrics[0].changePercent).toBeCloseTo(-50, 0);
-    expect(judgement.base).toEqual({ version: path.join(pair, "base"), reason: "given by --base" });
-    expect(judgement.notes[0]).toBe(`base is ${pair}/base, given by --base`);
+    const { exit, err, runs, evaluation } = await compare(50_000);
+    expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
+    expect(evaluation.metrics[0].changePercent).toBeCloseTo(-50, 0);
+    expect(evaluation.base).toEqual({
+      version: path.join(pair, "base"),
+      reason: "given by --base",
+    });
+    expect(evaluation.notes[0]).toBe(`base is ${pair}/base, given by --base`);
     expect(err).toContain("second round");
-    const order = turns.map(({ side }) => side);
+    const order = runs.map(({ side }) => side);
     expect(order.slice(0, 4)).toEqual(["base", "head", "head", "base"]);
     expect(order.filter((side) => side === "base")).toHaveLength(order.length / 2);
   });
 
   test("are unchanged if both report the same rate", async () => {
-    const { exit, err, judgement } = await compare(100_000);
-    expect([exit, judgement.verdict], err).toEqual([0, "unchanged"]);
+    const { exit, err, evaluation } = await compare(100_000);
+    expect([exit, evaluation.verdict], err).toEqual([0, "unchanged"]);
     expect(err).not.toContain("second round");
   });
 
   const hasTaskset = hasProgram(process.env, ["taskset"]);
   const canPin = hasTaskset && hasProc();
   test.skipIf(!canPin)("share one core with --together (needs taskset, needs /proc)", async () => {
-    const { exit, err, turns, judgement } = await compare(50_000, "--together");
-    expect([exit, judgement.verdict], err).toEqual([1, "regressed"]);
-    expect(new Set(turns.map(({ side }) => side)).size).toBe(2);
-    const cores = new Set(turns.map((turn) => turn.cores));
+    const { exit, err, runs, evaluation } = await compare(50_000, "--together");
+    expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
+    expect(new Set(runs.map(({ side }) => side)).size).toBe(2);
+    const cores = new Set(runs.map((run) => run.cores));
     expect([...cores]).toEqual([expect.stringMatching(/^\d+$/)]);
   });
 });

@@ -6,8 +6,8 @@ import type { QuorumRow } from "../../../../reports/model/quorum.ts";
  * Creates a row in which each awaited replica adds a millisecond, and reads are stale unless R + W
  * > N.
  */
-function rowOf(r: number, w: number): QuorumRow {
-  const waits = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
+function createRow(r: number, w: number): QuorumRow {
+  const latency = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
   const fraction = r + w > 3 ? 0 : 0.1;
   return {
     n: 3,
@@ -18,8 +18,8 @@ function rowOf(r: number, w: number): QuorumRow {
     faults: [],
     fanout: "all",
     opsPerSec: 1,
-    readLatencyNs: waits(r),
-    writeLatencyNs: waits(w),
+    readLatencyNs: latency(r),
+    writeLatencyNs: latency(w),
     staleReadFraction: fraction,
     staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001],
     lostUpdates: 0,
@@ -28,27 +28,27 @@ function rowOf(r: number, w: number): QuorumRow {
   };
 }
 
-const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => rowOf(r, w)));
+const ROWS = [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => createRow(r, w)));
 
-const bestOf = (requirements: Parameters<typeof recommendQuorum>[1]): string | undefined => {
+const findBest = (requirements: Parameters<typeof recommendQuorum>[1]): string | undefined => {
   const { best } = recommendQuorum(ROWS, requirements);
   return best && `${best.r} ${best.w}`;
 };
 
 test("recommends the lowest-latency quorum that meets the requirements", () => {
-  expect(bestOf({})).toBe("1 1");
-  expect(bestOf({ staleness: 0.12 })).toBe("1 1");
-  expect(bestOf({ staleness: 0.01 })).toBe("1 3");
-  expect(bestOf({ staleness: 0, surviveNodes: 1 })).toBe("2 2");
-  expect(bestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3e6 })).toBeUndefined();
+  expect(findBest({})).toBe("1 1");
+  expect(findBest({ staleness: 0.12 })).toBe("1 1");
+  expect(findBest({ staleness: 0.01 })).toBe("1 3");
+  expect(findBest({ staleness: 0, surviveNodes: 1 })).toBe("2 2");
+  expect(findBest({ staleness: 0, surviveNodes: 1, p99Ns: 3e6 })).toBeUndefined();
 });
 
 test("lists every shortfall of each quorum", () => {
   const { checked } = recommendQuorum(ROWS, { staleness: 0.01, surviveNodes: 1, p99Ns: 5e6 });
-  const ofPair = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
-  expect(ofPair(2, 2)).toEqual([]);
-  expect(ofPair(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
-  expect(ofPair(1, 3)).toEqual([
+  const getShortfalls = (r: number, w: number) => checked[3 * (r - 1) + w - 1]!.shortfalls;
+  expect(getShortfalls(2, 2)).toEqual([]);
+  expect(getShortfalls(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
+  expect(getShortfalls(1, 3)).toEqual([
     { kind: "p99", of: "writes", ns: 6e6 },
     { kind: "survive", of: "writes", nodes: 0 },
   ]);
@@ -66,10 +66,10 @@ test("reports the upper bound on stale reads when too few reads were counted", (
 
 test("reads and writes can have separate latency limits", () => {
   // Each additional replica adds two milliseconds at the 99th percentile.
-  expect(bestOf({ staleness: 0.01, readP99Ns: 3e6 })).toBe("1 3");
-  expect(bestOf({ staleness: 0.01, writeP99Ns: 3e6 })).toBe("3 1");
-  expect(bestOf({ staleness: 0.01, p99Ns: 5e6 })).toBe("2 2");
-  expect(bestOf({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
+  expect(findBest({ staleness: 0.01, readP99Ns: 3e6 })).toBe("1 3");
+  expect(findBest({ staleness: 0.01, writeP99Ns: 3e6 })).toBe("3 1");
+  expect(findBest({ staleness: 0.01, p99Ns: 5e6 })).toBe("2 2");
+  expect(findBest({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
 });
 
 test("observed freshness is also checked under a failure; guaranteed freshness is not", () => {
@@ -89,36 +89,44 @@ test("observed freshness is also checked under a failure; guaranteed freshness i
 });
 
 test("if no quorum meets the requirements, the nearest one is named", () => {
-  const nearestOf = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+  const findNearest = (requirements: Parameters<typeof recommendQuorum>[1]) => {
     const { row, shortfalls } = recommendQuorum(ROWS, requirements).nearest!;
     return [row.r, row.w, ...shortfalls.map(({ kind }) => kind)];
   };
   // R=2 W=2 takes 4 ms, but the limit is 3.9 ms. R=1 W=1 would return stale reads.
-  expect(nearestOf({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([2, 2, "p99", "p99"]);
+  expect(findNearest({ staleness: 0, surviveNodes: 1, p99Ns: 3.9e6 })).toEqual([
+    2,
+    2,
+    "p99",
+    "p99",
+  ]);
   expect(recommendQuorum(ROWS, { staleness: 0 }).nearest).toBeUndefined();
 });
 
 test("a limit within the interval of a metric is undecided", () => {
-  const waits = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
+  const latency = { p50: 1e6, p99: 4e6, p999: 9e6, p99Interval: [3e6, 5e6] as [number, number] };
   const row: QuorumRow = {
     ...ROWS[0]!,
-    readLatencyNs: waits,
+    readLatencyNs: latency,
     staleReadFraction: 0.02,
     staleReadInterval: [0.01, 0.03],
   };
-  const verdictOf = (requirements: Parameters<typeof recommendQuorum>[1]) => {
+  const findVerdict = (requirements: Parameters<typeof recommendQuorum>[1]) => {
     const { best, nearest } = recommendQuorum([ROWS[8]!, row], requirements);
     if (best !== undefined) return best === row ? "kept" : "other";
     return isUndecided(nearest!, requirements) ? "undecided" : "broken";
   };
   const limits = [2.9e6, 3.9e6, 4.1e6, 5.1e6];
-  expect(limits.map((readP99Ns) => verdictOf({ readP99Ns }))).toEqual([
+  expect(limits.map((readP99Ns) => findVerdict({ readP99Ns }))).toEqual([
     ...["broken", "undecided", "undecided", "kept"],
   ]);
-  const shares = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({ staleness, readP99Ns: 5.1e6 }));
-  expect(shares.map(verdictOf)).toEqual(["broken", "undecided", "undecided", "kept"]);
+  const stalenessLimits = [0.009, 0.019, 0.021, 0.031].map((staleness) => ({
+    staleness,
+    readP99Ns: 5.1e6,
+  }));
+  expect(stalenessLimits.map(findVerdict)).toEqual(["broken", "undecided", "undecided", "kept"]);
   // A quorum that certainly violates another requirement is not undecided.
-  expect(verdictOf({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
+  expect(findVerdict({ readP99Ns: 4.1e6, surviveNodes: 3 })).toBe("broken");
   // A staleness of zero requires a guarantee, so measuring no stale reads does not make it
   // undecided.
   const fresh: QuorumRow = { ...row, staleReadFraction: 0, staleReadInterval: [0, 0.01] };
@@ -141,15 +149,15 @@ test("the worse of the measured and the predicted staleness decides", () => {
 });
 
 test("among near ties the smallest quorum is recommended", () => {
-  const withWrites = (r: number, p50: number): QuorumRow => {
+  const createRowWithWriteLatency = (r: number, p50: number): QuorumRow => {
     return {
-      ...rowOf(r, 2),
+      ...createRow(r, 2),
       readLatencyNs: { p50: 0, p99: 0, p999: 0 },
       writeLatencyNs: { p50, p99: p50, p999: p50 },
     };
   };
-  const large = withWrites(3, 100);
-  const [near, far] = [withWrites(2, 104), withWrites(2, 106)];
+  const large = createRowWithWriteLatency(3, 100);
+  const [near, far] = [createRowWithWriteLatency(2, 104), createRowWithWriteLatency(2, 106)];
   expect(recommendQuorum([large, near], {})).toMatchObject({ best: near, nearTies: [large] });
   expect(recommendQuorum([large, far], {})).toMatchObject({ best: large, nearTies: [] });
 });

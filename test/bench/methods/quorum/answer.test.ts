@@ -9,18 +9,20 @@ import { describeShortfall } from "../../../../bench/methods/quorum/answer.ts";
  * Describes a shortfall, with ordinary spaces in place of the non-breaking ones between a value and
  * its unit.
  */
-function plainText(shortfall: Shortfall, requirements: QuorumRequirements): string {
+function describePlainly(shortfall: Shortfall, requirements: QuorumRequirements): string {
   return describeShortfall(shortfall, requirements).replaceAll(/\s/g, " ");
 }
 
 test("a missed latency limit is shown next to the measured value", () => {
   const slow = { kind: "p99", of: "writes", ns: 81.4e6 } as const;
-  expect(plainText(slow, { writeP99Ns: 10e6 })).toBe("p99 of writes is 81.4 ms, above 10.0 ms");
-  expect(plainText(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
+  expect(describePlainly(slow, { writeP99Ns: 10e6 })).toBe(
+    "p99 of writes is 81.4 ms, above 10.0 ms",
+  );
+  expect(describePlainly(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
   const border = { ...slow, ns: 10_000_100 };
-  expect(plainText(border, { p99Ns: 10e6 })).toContain("is 10.0 ms, just above 10.0 ms");
-  const open = { ...slow, ns: 9.9e6, atMost: 10.4e6 };
-  expect(plainText(open, { p99Ns: 10e6 })).toBe(
+  expect(describePlainly(border, { p99Ns: 10e6 })).toContain("is 10.0 ms, just above 10.0 ms");
+  const undecided = { ...slow, ns: 9.9e6, atMost: 10.4e6 };
+  expect(describePlainly(undecided, { p99Ns: 10e6 })).toBe(
     "p99 of writes may be up to 10.4 ms, above 10.0 ms (increase --operations to decide)",
   );
 });
@@ -28,6 +30,6 @@ test("a missed latency limit is shown next to the measured value", () => {
 test("a missed staleness limit is shown too, unless it is zero", () => {
   const stale = { kind: "staleness", fraction: 0.2101, without: ["ap"] } as const;
   const seen = "21.01 % of the reads are stale with ap partitioned away";
-  expect(plainText(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
-  expect(plainText(stale, { staleness: 0 })).toBe(seen);
+  expect(describePlainly(stale, { staleness: 0.001 })).toBe(`${seen}, above 0.10 %`);
+  expect(describePlainly(stale, { staleness: 0 })).toBe(seen);
 });

@@ -22,7 +22,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const simulated = new Map<string, Row>();
 
 /** @param interruptAt the number of runs that finish before the interrupt */
-async function sweep(input: object, out?: string, interruptAt?: number) {
+async function runSweep(input: object, out?: string, interruptAt?: number) {
   const controller = new AbortController();
   const executed: PlannedRun[] = [];
   const execute: ExecuteTrial = async function* (trial, observer, host) {
@@ -63,9 +63,9 @@ describe("an interrupted sweep", () => {
     staleness: 1,
     survive: ["dc=1", "nodes=1"],
   };
-  let complete: Awaited<ReturnType<typeof sweep>>;
+  let complete: Awaited<ReturnType<typeof runSweep>>;
   beforeAll(async () => {
-    complete = await sweep(spec);
+    complete = await runSweep(spec);
   }, 120_000);
 
   test("resumes from any point, and yields the document of an uninterrupted sweep", async () => {
@@ -75,9 +75,9 @@ describe("an interrupted sweep", () => {
     expect(executed.some(({ offer }) => offer.kind === "closed" && offer.thinkMs)).toBe(true);
     for (let count = 0; count < executed.length; count++) {
       const out = path.join(dir, `after-${count}`);
-      const first = await sweep(spec, out, count);
+      const first = await runSweep(spec, out, count);
       expect(first).toMatchObject({ isInterrupted: true, failures: [], result: { partial: true } });
-      const second = await sweep(spec, out);
+      const second = await runSweep(spec, out);
       expect(second.executed, `after ${count} runs`).toHaveLength(executed.length - count);
       expect(JSON.stringify(second.details.document)).toBe(JSON.stringify(details.document));
       expect(JSON.stringify(second.result.rows)).toBe(JSON.stringify(result.rows));
@@ -86,20 +86,20 @@ describe("an interrupted sweep", () => {
 
   test("ends with a publishable result, which a later sweep does not overwrite", async () => {
     const out = path.join(dir, "twice");
-    await sweep(spec, out, 1);
-    await sweep(spec, out, 2);
-    const { result, executed } = await sweep(spec, out);
+    await runSweep(spec, out, 1);
+    await runSweep(spec, out, 2);
+    const { result, executed } = await runSweep(spec, out);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([1, 2, executed.length]);
     expect(fs.readdirSync(out)).not.toContain("runs.jsonl");
     const checked = await cli("publish", "--check", out);
     expect(checked, checked.out + checked.err).toMatchObject({ exit: 0 });
-    await expect(sweep(spec, out)).rejects.toThrow(/--out .*twice/);
+    await expect(runSweep(spec, out)).rejects.toThrow(/--out .*twice/);
   });
 
   test("cannot be resumed with a different spec", async () => {
     const out = path.join(dir, "other");
-    await sweep(spec, out, 1);
-    await expect(sweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
+    await runSweep(spec, out, 1);
+    await expect(runSweep({ ...spec, staleness: 0.5 }, out)).rejects.toThrow("another experiment");
   });
 
   test("cannot be resumed after its latency file has changed", async () => {
@@ -108,11 +108,11 @@ describe("an interrupted sweep", () => {
       const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);
       fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
     };
-    const ofFile = { ...TINY, n: 1, clients: [1, 2], latency };
+    const specWithFile = { ...TINY, n: 1, clients: [1, 2], latency };
     writeLatencies(1);
-    await sweep(ofFile, out, 1);
+    await runSweep(specWithFile, out, 1);
     writeLatencies(9);
-    await expect(sweep(ofFile, out)).rejects.toThrow("another experiment");
+    await expect(runSweep(specWithFile, out)).rejects.toThrow("another experiment");
   });
 
   test("starts each client count with the run that --dry-run lists", async () => {
@@ -120,10 +120,10 @@ describe("an interrupted sweep", () => {
       "--dc a:1,b:1,c:1 --wan 10ms --clients 12,24 --records 48 --operations 100 --seed 5";
     const levels = "--read-level ONE --write-level ONE --staleness 1 --survive dc=1";
     const { out } = await cli("quorum", ...`${args} ${levels} --dry-run --json`.split(" "));
-    const firsts = complete.executed.filter(({ faults, offer }) => {
+    const firstRuns = complete.executed.filter(({ faults, offer }) => {
       return faults.length === 0 && offer.kind === "closed" && !offer.thinkMs;
     });
-    expect(JSON.parse(out).runs).toEqual(firsts.map((run, index) => ({ ...run, index })));
+    expect(JSON.parse(out).runs).toEqual(firstRuns.map((run, index) => ({ ...run, index })));
   });
 });
 

@@ -8,16 +8,18 @@ import {
 } from "../../../../bench/methods/quorum/pairs.ts";
 import type { Level } from "../../../../cluster/replication/consistency.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { clusterOf } from "../../run/runs.ts";
+import { createClusterSpec } from "../../run/runs.ts";
 
-const THREE = { eu: 3, us: 3, ap: 3 };
-const ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
+const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
+const LEVEL_ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
 
 describe("the consistency levels to try", () => {
   test("survive the failure, with substitutes for levels tied to one data centre", () => {
-    expect(listSurvivingLevels(THREE, {})).toEqual(ORDER);
-    expect(listSurvivingLevels(THREE, { surviveCentres: 1 })).toEqual(ORDER.slice(0, 3));
-    expect(listSurvivingLevels(THREE, { surviveNodes: 2 })).toEqual([
+    expect(listSurvivingLevels(THREE_CENTRES, {})).toEqual(LEVEL_ORDER);
+    expect(listSurvivingLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(
+      LEVEL_ORDER.slice(0, 3),
+    );
+    expect(listSurvivingLevels(THREE_CENTRES, { surviveNodes: 2 })).toEqual([
       ...["LOCAL_ONE", "TWO", "THREE", "QUORUM"],
     ]);
     expect(listSurvivingLevels({ a: 1, b: 1 }, { surviveNodes: 1 })).toEqual(["ONE"]);
@@ -33,46 +35,54 @@ describe("the consistency levels to try", () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = new Random(seed);
       // A level that waits for more replicas is never staler, and always slower.
-      const rises = ORDER.map(() => [1 + random.nextBelow(9), 1 + random.nextBelow(9)] as const);
+      const increments = LEVEL_ORDER.map(
+        () => [1 + random.nextBelow(9), 1 + random.nextBelow(9)] as const,
+      );
       const sum = (level: Level, side: 0 | 1) => {
-        return rises
-          .slice(0, ORDER.indexOf(level) + 1)
-          .reduce((total, each) => total + each[side], 0);
+        return increments
+          .slice(0, LEVEL_ORDER.indexOf(level) + 1)
+          .reduce((total, increment) => total + increment[side], 0);
       };
-      const least = random.nextBelow(80);
-      const isFresh = (read: Level, write: Level) => sum(read, 0) * sum(write, 1) >= least;
-      const costs = (pairs: readonly (readonly [Level, Level])[]) => {
+      const freshnessThreshold = random.nextBelow(80);
+      const isFresh = (read: Level, write: Level) =>
+        sum(read, 0) * sum(write, 1) >= freshnessThreshold;
+      const listFreshCosts = (pairs: readonly (readonly [Level, Level])[]) => {
         return pairs.filter((pair) => isFresh(...pair)).map(([r, w]) => sum(r, 0) + sum(w, 1));
       };
       const tried: [Level, Level][] = [];
-      await walkStalenessBoundary(ORDER, ORDER, ({ read, write }) => {
+      await walkStalenessBoundary(LEVEL_ORDER, LEVEL_ORDER, ({ read, write }) => {
         tried.push([read.level!, write.level!]);
         return isFresh(read.level!, write.level!);
       });
-      const all = ORDER.flatMap((read) => ORDER.map((write) => [read, write] as const));
-      expect([seed, Math.min(...costs(tried))]).toEqual([seed, Math.min(...costs(all))]);
-      expect(tried.length).toBeLessThan(2 * ORDER.length);
+      const all = LEVEL_ORDER.flatMap((read) => LEVEL_ORDER.map((write) => [read, write] as const));
+      expect([seed, Math.min(...listFreshCosts(tried))]).toEqual([
+        seed,
+        Math.min(...listFreshCosts(all)),
+      ]);
+      expect(tried.length).toBeLessThan(2 * LEVEL_ORDER.length);
     }
   });
 });
 
 test("each failure to survive is a run that isolates the affected nodes one by one", () => {
-  const cluster = clusterOf(1, 1, { nodes: THREE, replicas: THREE });
-  const cut = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
-  expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[cut("ap")]]);
-  expect(planLosses(cluster, { surviveNodes: 2 }, 70)).toEqual([[cut("n8"), cut("n9")]]);
+  const cluster = createClusterSpec(1, 1, { nodes: THREE_CENTRES, replicas: THREE_CENTRES });
+  const createPartition = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
+  expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[createPartition("ap")]]);
+  expect(planLosses(cluster, { surviveNodes: 2 }, 70)).toEqual([
+    [createPartition("n8"), createPartition("n9")],
+  ]);
   expect(planLosses(cluster, { surviveNodes: 2, surviveCentres: 1 }, 70)).toEqual([
-    [cut("ap")],
-    [cut("n8"), cut("n9")],
+    [createPartition("ap")],
+    [createPartition("n8"), createPartition("n9")],
   ]);
   expect(planLosses(cluster, { staleness: 0 }, 70)).toEqual([]);
 });
 
 test("the levels that preserve acknowledged writes are listed cheapest first", () => {
-  expect(listDurableLevels(THREE, { surviveCentres: 1 })).toEqual(["QUORUM"]);
+  expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(["QUORUM"]);
   expect(listDurableLevels({ a: 1, b: 1, c: 1 }, { surviveCentres: 1 })).toEqual(["TWO"]);
   expect(listDurableLevels({ a: 5 }, { surviveNodes: 1 })).toEqual(["TWO", "LOCAL_QUORUM"]);
   // If one of two data centres fails, no level both preserves earlier writes and accepts new ones.
   expect(listDurableLevels({ a: 3, b: 3 }, { surviveCentres: 1 })).toEqual(["QUORUM", "ALL"]);
-  expect(listDurableLevels(THREE, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
+  expect(listDurableLevels(THREE_CENTRES, { surviveCentres: 1 }, ["ANY", "ONE"])).toEqual([]);
 });

@@ -18,7 +18,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
  * The virtual time that each clock reading takes. It makes any engine far slower than the plan
  * expects.
  */
-const READING_NS = 5e6;
+const CLOCK_READ_NS = 5e6;
 
 type Observe = (event: BenchEvent, interrupt: () => void) => void;
 
@@ -27,7 +27,7 @@ type Observe = (event: BenchEvent, interrupt: () => void) => void;
  * remained.
  */
 async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}) {
-  const time = new VirtualTime(READING_NS);
+  const time = new VirtualTime(CLOCK_READ_NS);
   const controller = new AbortController();
   const emitted: { readonly atMs: number; readonly remainingMs: number }[] = [];
   const plan = planYcsb(phase, { engine: "null", preset: "workloadc", ...spec });

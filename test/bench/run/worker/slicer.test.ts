@@ -40,10 +40,10 @@ test("a slice that expires in a compaction does not stop the next run's clock", 
     const slicer = new Slicer(dir, AbortSignal.abort());
     const compaction = Promise.withResolvers<void>();
     const first = slicer.run(compaction.promise, false);
-    const unfollow = slicer.time.trackInFlight(() => Number.POSITIVE_INFINITY);
+    const stopTracking = slicer.time.trackInFlight(() => Number.POSITIVE_INFINITY);
     slicer.wrapProgress(SILENT_PROGRESS).begin("compact", true);
     await vi.advanceTimersByTimeAsync(100);
-    unfollow();
+    stopTracking();
     const { supports } = memoryModule;
     await slicer.settle({ supports, durability: "os", stats: () => ({}), flush: () => {} }, true);
     compaction.resolve();

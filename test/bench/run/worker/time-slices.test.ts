@@ -6,19 +6,19 @@ import { yieldToEventLoop } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 /** Returns a task that logs each of its time slices and finishes after the given number of them. */
-function worker(name: string, turns: number, seen: string[]) {
+function createTask(name: string, sliceCount: number, seen: string[]) {
   let taken = 0;
   return async (isAlone: boolean) => {
     seen.push(isAlone ? `${name} alone` : name);
     await yieldToEventLoop();
-    return ++taken === turns ? name : undefined;
+    return ++taken === sliceCount ? name : undefined;
   };
 }
 
 test("each round runs every task once, in a varying order", async () => {
   const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
-  const work = ["a", "b", "c"].map((name) => scheduler.runInSlices(worker(name, 20, seen)));
+  const work = ["a", "b", "c"].map((name) => scheduler.runInSlices(createTask(name, 20, seen)));
   expect(await Promise.all(work)).toEqual(["a", "b", "c"]);
   const rounds = Array.from({ length: 19 }, (_, i) => seen.slice(3 * i, 3 * i + 3).join(""));
   for (const round of rounds) expect([...round].sort().join("")).toBe("abc");
@@ -29,11 +29,11 @@ test("the last remaining task stays in slices; a task that starts alone does not
   const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
   await Promise.all([
-    scheduler.runInSlices(worker("a", 1, seen)),
-    scheduler.runInSlices(worker("b", 3, seen)),
+    scheduler.runInSlices(createTask("a", 1, seen)),
+    scheduler.runInSlices(createTask("b", 3, seen)),
   ]);
   expect([...seen].sort()).toEqual(["a", "b", "b", "b"]);
-  await scheduler.runInSlices(worker("c", 1, seen));
+  await scheduler.runInSlices(createTask("c", 1, seen));
   expect(seen.at(-1)).toBe("c alone");
 });
 
@@ -41,7 +41,7 @@ test("a task that fails passes its time slice on to the next task", async () => 
   const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
   const failing = scheduler.runInSlices(async () => Promise.reject(new Error("broken")));
-  const other = scheduler.runInSlices(worker("b", 2, seen));
+  const other = scheduler.runInSlices(createTask("b", 2, seen));
   await expect(failing).rejects.toThrow("broken");
   expect(await other).toBe("b");
 });

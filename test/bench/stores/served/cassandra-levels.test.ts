@@ -24,16 +24,18 @@ test("consistency level codes match those of the driver", async () => {
 });
 
 test("levels TWO and THREE require that many replicas, and the other levels one", () => {
-  const reached = (count: number) =>
+  const listUsableLevels = (count: number) =>
     CASSANDRA_READ_LEVELS.filter((level) =>
       hasEnoughReplicas(level, { near: count, perCentre: [count] }),
     );
-  expect(CASSANDRA_READ_LEVELS.filter((level) => !reached(1).includes(level))).toEqual([
+  expect(CASSANDRA_READ_LEVELS.filter((level) => !listUsableLevels(1).includes(level))).toEqual([
     "TWO",
     "THREE",
   ]);
-  expect(CASSANDRA_READ_LEVELS.filter((level) => !reached(2).includes(level))).toEqual(["THREE"]);
-  expect(reached(3)).toEqual(CASSANDRA_READ_LEVELS);
+  expect(CASSANDRA_READ_LEVELS.filter((level) => !listUsableLevels(2).includes(level))).toEqual([
+    "THREE",
+  ]);
+  expect(listUsableLevels(3)).toEqual(CASSANDRA_READ_LEVELS);
 });
 
 describe("a read sees the last acknowledged write", () => {

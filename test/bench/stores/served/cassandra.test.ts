@@ -2,8 +2,8 @@ import { Client, policies } from "cassandra-driver";
 import { describe, expect, test } from "vitest";
 import { cassandraKind } from "../../../../bench/stores/served/cassandra.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { storeCases } from "./store-cases.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
+import { defineStoreTests } from "./store-cases.ts";
 
 const USE: StoreUse = {
   space: "case",
@@ -27,7 +27,7 @@ describe("without a node", () => {
   });
 
   test("an unreachable address gives a one-line error without the password", async () => {
-    const port = await freePort();
+    const port = await findUnusedPort();
     await expect(connect(`cassandra://me:secret@127.0.0.1:${port}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: cannot connect;/),
@@ -35,9 +35,11 @@ describe("without a node", () => {
   });
 
   test("a password with an invalid % escape is not shown in the error", async () => {
-    const refused = connect("cassandra://me:50%secret@127.0.0.1:1");
-    await expect(refused).rejects.toMatchObject({ code: "STORE_ADDRESS" });
-    await expect(refused).rejects.not.toMatchObject({ message: expect.stringMatching("secret") });
+    const connecting = connect("cassandra://me:50%secret@127.0.0.1:1");
+    await expect(connecting).rejects.toMatchObject({ code: "STORE_ADDRESS" });
+    await expect(connecting).rejects.not.toMatchObject({
+      message: expect.stringMatching("secret"),
+    });
   });
 });
 
@@ -46,10 +48,10 @@ describe.skipIf(!NODE)("with the node at RINGBENCH_CASSANDRA", () => {
     return cassandraKind.connect(new URL(NODE!), { ...USE, ...use });
   };
 
-  storeCases({
+  defineStoreTests({
     connect,
     hasScans: false,
-    intrude: async (space) => {
+    writeForeignData: async (space) => {
       const loadBalancing = new policies.loadBalancing.RoundRobinPolicy();
       const other = new Client({
         contactPoints: [new URL(NODE!).host],

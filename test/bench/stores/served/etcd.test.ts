@@ -7,9 +7,9 @@ import { etcdKind } from "../../../../bench/stores/served/etcd.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../../bench/stores/served/store-kinds.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { endServers, startServer } from "../../../support/server-process.ts";
-import { storeCases } from "./store-cases.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
+import { startServer, stopServers } from "../../../support/server-process.ts";
+import { defineStoreTests } from "./store-cases.ts";
 
 const USE: StoreUse = {
   space: "case",
@@ -22,16 +22,16 @@ const USE: StoreUse = {
 describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)", () => {
   const dir = mkdtempSync(join(tmpdir(), "ringbench-etcd-"));
   afterAll(() => rmSync(dir, { recursive: true, force: true }));
-  afterAll(endServers);
+  afterAll(stopServers);
 
   /** Starts a new etcd server, and resolves to its port. */
   const start = async (scheme: "http" | "https", ...more: string[]): Promise<number> => {
-    const [port, peerPort] = [await freePort(), await freePort()];
+    const [port, peerPort] = [await findUnusedPort(), await findUnusedPort()];
     const url = `${scheme}://127.0.0.1:${port}`;
-    const own = ["--listen-client-urls", url, "--advertise-client-urls", url];
+    const clientUrls = ["--listen-client-urls", url, "--advertise-client-urls", url];
     const peers = ["--listen-peer-urls", `http://127.0.0.1:${peerPort}`];
     const data = ["--data-dir", join(dir, `${port}`), "--unsafe-no-fsync"];
-    await startServer("etcd", [...data, ...own, ...peers, ...more], port);
+    await startServer("etcd", [...data, ...clientUrls, ...peers, ...more], port);
     return port;
   };
   let port = 0;
@@ -43,9 +43,9 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
     port = await start("http");
   });
 
-  storeCases({
+  defineStoreTests({
     connect,
-    intrude: async (space) => {
+    writeForeignData: async (space) => {
       const other = await connect({ space });
       await other.clients[0]!.put(new Uint8Array([1]), new Uint8Array([1]));
       await other.close();
@@ -76,7 +76,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
   });
 
   test("an unreachable address and an untrusted certificate give one-line errors", async () => {
-    await expect(connect({}, `etcd://127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
+    await expect(connect({}, `etcd://127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
       code: "STORE_UNREACHABLE",
       message: expect.stringMatching(/^127\.0\.0\.1:\d+: No connection established; check .*$/),
     });
@@ -125,39 +125,39 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
   });
 
   test("an expired token is renewed, and all rejected requests are retried", async () => {
-    const guarded = await start("http");
-    const endLogins = await demandPasswords(guarded);
+    const authPort = await start("http");
+    const expireTokens = await enableAuthentication(authPort);
     vi.stubEnv("RINGBENCH_STORE_PASSWORD", "p@ss");
-    const { url } = await parseStoreAddress(`etcd://root@127.0.0.1:${guarded}`);
+    const { url } = await parseStoreAddress(`etcd://root@127.0.0.1:${authPort}`);
     vi.unstubAllEnvs();
     const store = await etcdKind.connect(url, USE);
     const [client] = store.clients;
-    for (let turn = 0; turn < 3; turn++) {
-      await client!.put(Buffer.from("k"), Buffer.from(`${turn}`));
-      await endLogins();
+    for (let round = 0; round < 3; round++) {
+      await client!.put(Buffer.from("k"), Buffer.from(`${round}`));
+      await expireTokens();
       const reads = Array.from({ length: 20 }, () => client!.get(Buffer.from("k")));
-      for (const { values } of await Promise.all(reads)) expect(String(values)).toBe(`${turn}`);
+      for (const { values } of await Promise.all(reads)) expect(String(values)).toBe(`${round}`);
     }
     await store.clear();
     await store.close();
   });
 
   test("with authentication, a bad login is rejected without showing the password", async () => {
-    const guarded = await start("http");
-    await demandPasswords(guarded);
-    const place = `127.0.0.1:${guarded}`;
-    const store = await connect({}, `etcd://root:p%40ss@${place}`);
+    const authPort = await start("http");
+    await enableAuthentication(authPort);
+    const endpoint = `127.0.0.1:${authPort}`;
+    const store = await connect({}, `etcd://root:p%40ss@${endpoint}`);
     await store.claim();
     expect(await store.owner()).toBe("ringbench");
     await store.close();
-    for (const who of ["root:secret@", "nobody:secret@", ""]) {
-      const refused = connect({}, `etcd://${who}${place}`).then((open) => open.owner());
+    for (const login of ["root:secret@", "nobody:secret@", ""]) {
+      const refused = connect({}, `etcd://${login}${endpoint}`).then((open) => open.owner());
       await expect(refused).rejects.toMatchObject({
         code: "STORE_PASSWORD",
         message: expect.not.stringMatching("secret"),
       });
     }
-    await expect(connect({}, `etcd://me:100%secret@${place}`)).rejects.toMatchObject({
+    await expect(connect({}, `etcd://me:100%secret@${endpoint}`)).rejects.toMatchObject({
       code: "STORE_ADDRESS",
       message: expect.not.stringMatching("secret"),
     });
@@ -168,7 +168,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
  * Enables authentication for the user root, with the password "p@ss". Resolves to a function that
  * invalidates root's tokens, as expiry would, by setting the same password again.
  */
-async function demandPasswords(port: number): Promise<() => Promise<void>> {
+async function enableAuthentication(port: number): Promise<() => Promise<void>> {
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
   const metadata = new Metadata();
   // Each of these protobuf messages consists of short strings in fields 1, 2 and so on.
@@ -177,22 +177,22 @@ async function demandPasswords(port: number): Promise<() => Promise<void>> {
       texts.map((text, i) => Buffer.from([(i + 1) * 8 + 2, text.length, ...Buffer.from(text)])),
     );
   };
-  const ask = (name: string, ...texts: string[]) => {
+  const callAuth = (name: string, ...texts: string[]) => {
     return new Promise<string>((resolve, reject) => {
       const path = `/etcdserverpb.Auth/${name}`;
-      client.makeUnaryRequest(path, encode, String, texts, metadata, (error, answer) => {
-        if (error === null) resolve(answer!);
+      client.makeUnaryRequest(path, encode, String, texts, metadata, (error, response) => {
+        if (error === null) resolve(response!);
         else reject(error);
       });
     });
   };
-  await ask("UserAdd", "root", "p@ss");
-  await ask("UserGrantRole", "root", "root");
-  await ask("AuthEnable");
+  await callAuth("UserAdd", "root", "p@ss");
+  await callAuth("UserGrantRole", "root", "root");
+  await callAuth("AuthEnable");
   return async () => {
     metadata.remove("token");
-    const [token] = /[a-zA-Z]{16}\.\d+/.exec(await ask("Authenticate", "root", "p@ss"))!;
+    const [token] = /[a-zA-Z]{16}\.\d+/.exec(await callAuth("Authenticate", "root", "p@ss"))!;
     metadata.set("token", token);
-    await ask("UserChangePassword", "root", "p@ss");
+    await callAuth("UserChangePassword", "root", "p@ss");
   };
 }

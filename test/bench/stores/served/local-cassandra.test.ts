@@ -13,7 +13,7 @@ const WORLD = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 
 let parent = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cassandra-"));
@@ -21,7 +21,7 @@ beforeEach(() => {
 
 afterEach(async () => {
   vi.unstubAllEnvs();
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
@@ -62,11 +62,11 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     const use = { space: "case", read: "ONE", write: "ONE", clients: 1, scans: false };
     const connect = async (servers: LocalServers): Promise<ServedStore> => {
       const store = await cassandraKind.connect(new URL(servers.address), use);
-      closing.push(() => store.close());
+      cleanups.push(() => store.close());
       return store;
     };
     const servers = await start({ nodes: 1, durability: "os" });
-    closing.push(() => servers.close());
+    cleanups.push(() => servers.close());
     const store = await connect(servers);
     expect(store).toMatchObject({ durability: "group" });
     await store.claim();
@@ -75,18 +75,18 @@ describe.skipIf(!process.env.CASSANDRA_HOME)("with CASSANDRA_HOME", () => {
     await servers.restart("cassandra-1");
     expect((await (await connect(servers)).clients[0]!.get(KEY)).values).toHaveLength(1);
     await servers.close();
-    const others = await start({ nodes: 1, durability: "memory" });
-    closing.push(() => others.close());
-    expect(await connect(others)).toMatchObject({ durability: "memory" });
+    const memoryServers = await start({ nodes: 1, durability: "memory" });
+    cleanups.push(() => memoryServers.close());
+    expect(await connect(memoryServers)).toMatchObject({ durability: "memory" });
   });
 
   test("a node that missed a write returns a stale value at ONE, not at QUORUM", async () => {
     const servers = await start();
-    closing.push(() => servers.close());
+    cleanups.push(() => servers.close());
     const connect = async (read: string): Promise<ServedStore> => {
       const use = { space: "case", read, write: "QUORUM", clients: 1, scans: false };
       const store = await cassandraKind.connect(new URL(servers.address), use);
-      closing.push(() => store.close());
+      cleanups.push(() => store.close());
       return store;
     };
     const put = ({ clients }: ServedStore, value: number) => {

@@ -14,14 +14,14 @@ import { pause } from "../../../support/pause.ts";
 const KEY = btoa("key");
 
 let parent = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-etcd-"));
 });
 
 afterEach(async () => {
-  for (const close of closing.splice(0)) await close();
+  for (const close of cleanups.splice(0)) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
@@ -29,7 +29,7 @@ async function start(options: LocalOptions): Promise<LocalServers> {
   const world = { clock: systemClock, timer: systemTimer };
   const dir = path.join(parent, "data");
   const servers = await startLocalEtcd(dir, { members: 3, ...options }, world);
-  closing.push(() => servers.close());
+  cleanups.push(() => servers.close());
   return servers;
 }
 
@@ -37,12 +37,12 @@ async function connect(address: string, read: string): Promise<ServedStore> {
   const { kind, url } = await parseStoreAddress(address);
   const use = { space: "case", read, write: "quorum", clients: 3, scans: false };
   const store = await kind.connect(url, use);
-  closing.unshift(() => store.close());
+  cleanups.unshift(() => store.close());
   return store;
 }
 
 /** Retries, because other tests may hold the ports for a while. */
-async function startOnceFree(): Promise<LocalServers> {
+async function startWhenPortsAreFree(): Promise<LocalServers> {
   for (;;) {
     try {
       return await start({});
@@ -54,18 +54,18 @@ async function startOnceFree(): Promise<LocalServers> {
 }
 
 /** Calls the JSON API, which every member serves, on the first member in the address. */
-async function ask(address: string, call: string, request: object) {
+async function callKv(address: string, call: string, request: object) {
   const url = `${address.replace("etcd:", "http:").split(",")[0]}/v3/kv/${call}`;
-  const answer = await fetch(url, { method: "POST", body: JSON.stringify(request) });
-  expect(answer.status).toBe(200);
-  return (await answer.json()) as { readonly kvs?: readonly { readonly value: string }[] };
+  const response = await fetch(url, { method: "POST", body: JSON.stringify(request) });
+  expect(response.status).toBe(200);
+  return (await response.json()) as { readonly kvs?: readonly { readonly value: string }[] };
 }
 
 const put = (address: string, value: string) => {
-  return ask(address, "put", { key: KEY, value: btoa(value) });
+  return callKv(address, "put", { key: KEY, value: btoa(value) });
 };
 const get = async (address: string, serializable = false) => {
-  const { kvs = [] } = await ask(address, "range", { key: KEY, serializable });
+  const { kvs = [] } = await callKv(address, "range", { key: KEY, serializable });
   return kvs.map(({ value }) => atob(value)).join();
 };
 
@@ -102,9 +102,10 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("local etcd servers (needs e
 
   test("a partitioned member returns stale values only to serializable reads", async () => {
     const servers = await start({ canCut: true });
-    const old = await connect(servers.address, "serializable");
-    const exact = await connect(servers.address, "linearizable");
-    const write = (value: number) => old.clients[0]!.put(Buffer.from("k"), Buffer.from([value]));
+    const serializable = await connect(servers.address, "serializable");
+    const linearizable = await connect(servers.address, "linearizable");
+    const write = (value: number) =>
+      serializable.clients[0]!.put(Buffer.from("k"), Buffer.from([value]));
     const read = async ({ clients }: ServedStore, member: number) => {
       return (await clients[member]!.get(Buffer.from("k"))).values[0]?.[0];
     };
@@ -112,9 +113,13 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("local etcd servers (needs e
     await servers.recover();
     await servers.cut("etcd-3");
     await write(2);
-    expect([await read(old, 0), await read(old, 1), await read(old, 2)]).toEqual([2, 2, 1]);
+    expect([
+      await read(serializable, 0),
+      await read(serializable, 1),
+      await read(serializable, 2),
+    ]).toEqual([2, 2, 1]);
     // etcd times out after seven seconds, which a busy machine may exceed.
-    const late = read(exact, 2).catch(({ code }) => code);
+    const late = read(linearizable, 2).catch(({ code }) => code);
     await servers.heal("etcd-3");
     expect([2, "STORE_TIMEOUT"]).toContain(await late);
   });
@@ -135,7 +140,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("local etcd servers (needs e
     const first = await start({ keeps: true, canCut: true });
     await put(first.address, "kept");
     await first.close();
-    const second = await startOnceFree();
+    const second = await startWhenPortsAreFree();
     expect(second.address).toBe(first.address);
     expect(await get(second.address)).toBe("kept");
   });

@@ -8,14 +8,14 @@ import type { LocalOptions, LocalServers } from "../../../../bench/stores/served
 import type { ServedStore } from "../../../../bench/stores/served/served-store.ts";
 import { parseStoreAddress } from "../../../../bench/stores/served/store-kinds.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
-import { postgresFolder } from "../../../skips/skips.ts";
-import { answers } from "../../../support/free-port.ts";
+import { findPostgresFolder } from "../../../skips/skips.ts";
+import { isPortOpen } from "../../../support/free-port.ts";
 
 const KEY = new Uint8Array([1]);
 const IS_ROOT = process.getuid?.() === 0;
 
 let parent = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-postgres-"));
@@ -24,7 +24,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
@@ -32,7 +32,7 @@ async function start(replicas: number, options: LocalOptions = {}): Promise<Loca
   const world = { clock: systemClock, timer: systemTimer };
   const shape = { replicas, durability: "group", ...options } as const;
   const servers = await startLocalPostgres(path.join(parent, "data"), shape, world);
-  closing.push(() => servers.close());
+  cleanups.push(() => servers.close());
   return servers;
 }
 
@@ -40,7 +40,7 @@ async function connect(address: string, write = "on", read = "primary"): Promise
   const { kind, url } = await parseStoreAddress(address);
   const use = { space: "case", read, write, clients: 2, scans: false };
   const store = await kind.connect(url, use);
-  closing.push(() => store.close());
+  cleanups.push(() => store.close());
   return store;
 }
 
@@ -51,7 +51,7 @@ const get = async ({ clients }: ServedStore, client = 0) => {
   return (await clients[client]!.get(KEY)).values[0]?.[0];
 };
 
-describe.skipIf(postgresFolder() === undefined)(
+describe.skipIf(findPostgresFolder() === undefined)(
   "local PostgreSQL servers (needs PostgreSQL)",
   () => {
     test("servers with replicas support remote_apply, and leave no files on close", async () => {
@@ -91,8 +91,8 @@ describe.skipIf(postgresFolder() === undefined)(
     test("reads are spread over the replicas, and a partitioned replica is stale", async () => {
       const servers = await start(2, { canCut: true });
       const store = await connect(servers.address, "local", "replica");
-      const exact = await connect(servers.address, "local");
-      expect([store.promise, exact.promise]).toEqual(["eventual", "fresh until failover"]);
+      const primaryReader = await connect(servers.address, "local");
+      expect([store.promise, primaryReader.promise]).toEqual(["eventual", "fresh until failover"]);
       await store.claim();
       await put(store, 1);
       await servers.recover();
@@ -100,21 +100,25 @@ describe.skipIf(postgresFolder() === undefined)(
       await put(store, 2);
       // The connected replica receives the write eventually.
       await vi.waitFor(async () => expect(await get(store)).toBe(2), { timeout: 600_000 });
-      expect([await get(store, 1), await get(exact), await get(exact, 1)]).toEqual([1, 2, 2]);
+      expect([await get(store, 1), await get(primaryReader), await get(primaryReader, 1)]).toEqual([
+        1, 2, 2,
+      ]);
     });
 
     test("remote_apply guarantees fresh reads with one replica, but not with two", async () => {
-      const one = await start(1);
-      const store = await connect(one.address, "remote_apply", "replica");
+      const withOneReplica = await start(1);
+      const store = await connect(withOneReplica.address, "remote_apply", "replica");
       expect(store.promise).toBe("fresh until failover");
       await store.claim();
       for (let value = 0; value < 100; value++) {
         await put(store, value);
         expect(await get(store)).toBe(value);
       }
-      await one.close();
-      const two = await start(2);
-      expect((await connect(two.address, "remote_apply", "replica")).promise).toBe("eventual");
+      await withOneReplica.close();
+      const withTwoReplicas = await start(2);
+      expect((await connect(withTwoReplicas.address, "remote_apply", "replica")).promise).toBe(
+        "eventual",
+      );
     });
 
     test("clients fail over to a promoted replica, and also read from it", async () => {
@@ -126,9 +130,9 @@ describe.skipIf(postgresFolder() === undefined)(
       await servers.kill("postgres-1");
       // The first write may fail differently, because it is the one that detects the lost
       // connection.
-      const refused = () =>
+      const expectUnreachable = () =>
         expect(put(store, 2)).rejects.toMatchObject({ code: "STORE_UNREACHABLE" });
-      await vi.waitFor(refused, { timeout: 600_000 });
+      await vi.waitFor(expectUnreachable, { timeout: 600_000 });
       expect(await get(store)).toBe(1);
       await servers.promote("postgres-2");
       await vi.waitFor(() => put(store, 3), { timeout: 600_000 });
@@ -157,7 +161,7 @@ describe.skipIf(postgresFolder() === undefined)(
       const events: string[] = [];
       const read = get(store).then(() => events.push("response"));
       // A running server would respond long before these connections have been opened.
-      for (let i = 0; i < 50; i++) await answers(Number(new URL(servers.address).port));
+      for (let i = 0; i < 50; i++) await isPortOpen(Number(new URL(servers.address).port));
       events.push("resume");
       await servers.resume("postgres-1");
       await read;

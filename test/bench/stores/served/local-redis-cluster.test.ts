@@ -17,11 +17,11 @@ import { watchListener } from "../../../support/free-port.ts";
 const WORLD = { clock: systemClock, timer: systemTimer };
 /** Enough keys for every primary to own some. */
 const KEYS = Array.from({ length: 50 }, (_, i) => Buffer.from(`user${i}`));
-const WHENEVER = { timeout: 600_000, interval: 20 };
+const WAIT_OPTIONS = { timeout: 600_000, interval: 20 };
 
 let parent = "";
 let dir = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cluster-"));
@@ -29,7 +29,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
@@ -39,21 +39,21 @@ async function start(shape: {
   canCut?: boolean;
 }): Promise<LocalServers> {
   const servers = await startLocalRedisCluster(dir, { nodes: 3, ...shape }, WORLD);
-  closing.push(() => servers.close());
+  cleanups.push(() => servers.close());
   return servers;
 }
 
-async function connect(address: string, wishes: Partial<StoreUse> = {}): Promise<ServedStore> {
+async function connect(address: string, overrides: Partial<StoreUse> = {}): Promise<ServedStore> {
   const use = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
-  const store = await redisClusterKind.connect(new URL(address), { ...use, ...wishes });
-  closing.push(() => store.close());
+  const store = await redisClusterKind.connect(new URL(address), { ...use, ...overrides });
+  cleanups.push(() => store.close());
   return store;
 }
 
 /** Writes every key, retrying each write until it succeeds. */
 async function putAll({ clients }: ServedStore, value: number): Promise<void> {
   for (const key of KEYS) {
-    await vi.waitFor(() => clients[0]!.put(key, new Uint8Array([value])), WHENEVER);
+    await vi.waitFor(() => clients[0]!.put(key, new Uint8Array([value])), WAIT_OPTIONS);
   }
 }
 
@@ -75,7 +75,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       await servers.kill("redis-1");
       expect(servers.address).not.toBe(first);
       // All keys are readable, including those of the killed primary.
-      await vi.waitFor(async () => expect(await getAll(store)).toEqual([1]), WHENEVER);
+      await vi.waitFor(async () => expect(await getAll(store)).toEqual([1]), WAIT_OPTIONS);
       const { gone } = await watchListener(Number(new URL(servers.address).port));
       await servers.recover();
       await putAll(store, 2);
@@ -107,27 +107,27 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         const servers = await start({ replicas: 1, canCut: true });
         const store = await connect(servers.address, { write: "WAIT 1" });
         await putAll(store, 1);
-        const askAt = (address: string) => {
+        const createSender = (address: string) => {
           const { hostname, port } = new URL(address);
           return (command: string) => sendRedisCommand(Number(port), command, hostname);
         };
-        const ask = askAt(servers.address);
+        const send = createSender(servers.address);
         // Otherwise, on a busy machine, the primary could detect the partition before it receives
         // the write.
-        expect(await ask("CONFIG SET cluster-node-timeout 3600000")).toMatch(/^\+OK/);
+        expect(await send("CONFIG SET cluster-node-timeout 3600000")).toMatch(/^\+OK/);
         await servers.cut("redis-1");
-        expect(await ask("SET late 1\r\nWAIT 1 10")).toMatch(/^\+OK\r\n:0/);
-        expect(await ask("CONFIG SET cluster-node-timeout 1000")).toMatch(/^\+OK/);
+        expect(await send("SET late 1\r\nWAIT 1 10")).toMatch(/^\+OK\r\n:0/);
+        expect(await send("CONFIG SET cluster-node-timeout 1000")).toMatch(/^\+OK/);
         await vi.waitFor(async () => {
-          expect(await ask("CLUSTER INFO")).toMatch(/^cluster_state:fail/m);
-        }, WHENEVER);
-        const askOther = askAt(servers.address);
+          expect(await send("CLUSTER INFO")).toMatch(/^cluster_state:fail/m);
+        }, WAIT_OPTIONS);
+        const sendToOther = createSender(servers.address);
         await vi.waitFor(async () => {
-          expect(await askOther("CLUSTER NODES")).toMatch(/^\S+ [\d.]+\.4:\S+ master/m);
-        }, WHENEVER);
+          expect(await sendToOther("CLUSTER NODES")).toMatch(/^\S+ [\d.]+\.4:\S+ master/m);
+        }, WAIT_OPTIONS);
         await servers.recover();
-        await vi.waitFor(async () => expect(await ask("ROLE")).toMatch(/slave/), WHENEVER);
-        expect(await ask("READONLY\r\nGET late")).toMatch(/^\+OK\r\n\$-1/);
+        await vi.waitFor(async () => expect(await send("ROLE")).toMatch(/slave/), WAIT_OPTIONS);
+        expect(await send("READONLY\r\nGET late")).toMatch(/^\+OK\r\n\$-1/);
         expect(await getAll(store)).toEqual([1]);
         await servers.close();
         expect(Object.keys(os.networkInterfaces()).join()).not.toMatch(/ringbench/);

@@ -11,7 +11,7 @@ import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import type { ServedStore, StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { answers, watchListener } from "../../../support/free-port.ts";
+import { isPortOpen, watchListener } from "../../../support/free-port.ts";
 
 const WORLD = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
@@ -19,7 +19,7 @@ const SOURCES = new URL("../../../../", import.meta.url).href;
 
 let parent = "";
 let dir = "";
-const closing: (() => Promise<void>)[] = [];
+const cleanups: (() => Promise<void>)[] = [];
 
 beforeEach(() => {
   parent = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-servers-"));
@@ -27,24 +27,24 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  for (const close of closing.splice(0).reverse()) await close();
+  for (const close of cleanups.splice(0).reverse()) await close();
   fs.rmSync(parent, { recursive: true, force: true });
 });
 
 async function start(options: Parameters<typeof startLocalRedis>[1]): Promise<LocalServers> {
   const servers = await startLocalRedis(dir, options, WORLD);
-  closing.push(() => servers.close());
+  cleanups.push(() => servers.close());
   return servers;
 }
 
-async function connect(address: string, wishes: Partial<StoreUse> = {}): Promise<ServedStore> {
+async function connect(address: string, overrides: Partial<StoreUse> = {}): Promise<ServedStore> {
   const use = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
-  const store = await redisKind.connect(new URL(address), { ...use, ...wishes });
-  closing.push(() => store.close());
+  const store = await redisKind.connect(new URL(address), { ...use, ...overrides });
+  cleanups.push(() => store.close());
   return store;
 }
 
-const portOf = ({ address }: LocalServers) => Number(new URL(address).port);
+const getPort = ({ address }: LocalServers) => Number(new URL(address).port);
 const put = ({ clients }: ServedStore, value: number) => {
   return clients[0]!.put(KEY, new Uint8Array([value]));
 };
@@ -60,7 +60,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(store).toMatchObject({ copies: 3, durability: "group" });
       await put(store, 7);
       expect(await get(store)).toBe(7);
-      const { gone } = await watchListener(portOf(servers));
+      const { gone } = await watchListener(getPort(servers));
       await servers.close();
       await gone;
       expect(fs.readdirSync(parent)).toEqual([]);
@@ -85,7 +85,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const events: string[] = [];
       const read = get(store).then(() => events.push("response"));
       // A running server would respond long before these connections have been opened.
-      for (let i = 0; i < 50; i++) await answers(portOf(servers));
+      for (let i = 0; i < 50; i++) await isPortOpen(getPort(servers));
       events.push("resume");
       await servers.resume("redis-1");
       await read;
@@ -133,14 +133,14 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       ports.push(new URL(servers.address).port);
       await servers.pause("redis-1");
       console.log(JSON.stringify(ports));`;
-      const words = ["--input-type=module", "--eval", script, dir];
-      const child = spawn(process.execPath, words, { stdio: ["ignore", "pipe", "inherit"] });
+      const args = ["--input-type=module", "--eval", script, dir];
+      const child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"] });
       const line = await new Promise((resolve) => child.stdout.once("data", resolve));
       const ports: string[] = JSON.parse(String(line));
       const servers = await Promise.all(ports.map((port) => watchListener(Number(port))));
-      const ended = once(child, "exit");
+      const exited = once(child, "exit");
       child.kill("SIGKILL");
-      await ended;
+      await exited;
       for (const { gone } of servers) await gone;
       // The directory is no longer locked either.
       await start({ replicas: 1 });

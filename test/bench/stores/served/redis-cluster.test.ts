@@ -10,23 +10,23 @@ import { redisClusterKind } from "../../../../bench/stores/served/redis-cluster.
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
-import { freePort } from "../../../support/free-port.ts";
-import { endServers, startServer } from "../../../support/server-process.ts";
-import { storeCases } from "./store-cases.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
+import { startServer, stopServers } from "../../../support/server-process.ts";
+import { defineStoreTests } from "./store-cases.ts";
 
 const USE: StoreUse = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
 
 /**
- * Sends a command to one server as an ordinary client. `place` is a port, or an address with a
+ * Sends a command to one server as an ordinary client. `server` is a port, or an address with a
  * login: `NAME:PASSWORD@127.0.0.1:PORT`.
  */
-async function command(place: number | string, ...words: readonly string[]): Promise<unknown> {
+async function sendCommand(server: number | string, ...args: readonly string[]): Promise<unknown> {
   const { createClient } = await import("redis");
-  const at = typeof place === "number" ? `127.0.0.1:${place}` : place;
+  const at = typeof server === "number" ? `127.0.0.1:${server}` : server;
   const client = createClient({ url: `redis://${at}` });
   await client.connect();
   try {
-    return await client.sendCommand(words);
+    return await client.sendCommand(args);
   } finally {
     client.destroy();
   }
@@ -46,18 +46,18 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const shape = { nodes: 3, replicas: 1 };
       servers = await startLocalRedisCluster(path.join(dir, "data"), shape, world);
       port = Number(new URL(servers.address).port);
-      const nodes = String(await command(port, "CLUSTER", "NODES"));
-      const portsOf = (role: string) => {
+      const nodes = String(await sendCommand(port, "CLUSTER", "NODES"));
+      const findPorts = (role: string) => {
         return [...nodes.matchAll(RegExp(`:(\\d+)@\\S+ (?:myself,)?${role} `, "g"))].map(([, at]) =>
           Number(at),
         );
       };
-      primaries = portsOf("master");
-      replicas = portsOf("slave");
+      primaries = findPorts("master");
+      replicas = findPorts("slave");
     });
     afterAll(async () => {
       await servers?.close();
-      await endServers();
+      await stopServers();
       fs.rmSync(dir, { recursive: true, force: true });
     });
     const connect = (use: Partial<StoreUse> = {}, at = port) => {
@@ -67,9 +67,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       });
     };
 
-    storeCases({
+    defineStoreTests({
       connect,
-      intrude: async (space) => {
+      writeForeignData: async (space) => {
         const other = await connect({ space });
         await other.clients[0]!.put(new Uint8Array([1]), new Uint8Array([1]));
         await other.close();
@@ -83,7 +83,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(store.version).toMatch(/^Redis \d+\.\d+\.\d+$/);
       const keys = Array.from({ length: 300 }, (_, i) => Buffer.from(`user${i}`));
       await Promise.all(keys.map((key) => store.clients[0]!.put(key, key)));
-      const sizes = () => Promise.all(primaries.map((each) => command(each, "DBSIZE")));
+      const sizes = () => Promise.all(primaries.map((each) => sendCommand(each, "DBSIZE")));
       const counts = (await sizes()) as number[];
       expect(counts.reduce((sum, count) => sum + count)).toBe(keys.length);
       expect(Math.min(...counts)).toBeGreaterThan(keys.length / 6);
@@ -110,33 +110,33 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("a key in a migrating slot is written to the importer, with or without WAIT", async () => {
       const key = Buffer.from("k");
-      const slot = `${await command(port, "CLUSTER", "KEYSLOT", "ringbench:case:k")}`;
-      const ids = await Promise.all(primaries.map((each) => command(each, "CLUSTER", "MYID")));
-      const slots = (await command(port, "CLUSTER", "SLOTS")) as [
+      const slot = `${await sendCommand(port, "CLUSTER", "KEYSLOT", "ringbench:case:k")}`;
+      const ids = await Promise.all(primaries.map((each) => sendCommand(each, "CLUSTER", "MYID")));
+      const slots = (await sendCommand(port, "CLUSTER", "SLOTS")) as [
         number,
         number,
         [string, number],
       ][];
       const [, , [, owner]] = slots.find(([from, to]) => from <= +slot && +slot <= to)!;
       const importer = primaries.find((each) => each !== owner)!;
-      const idOf = (each: number) => `${ids[primaries.indexOf(each)]}`;
-      await command(importer, "CLUSTER", "SETSLOT", slot, "IMPORTING", idOf(owner));
-      await command(owner, "CLUSTER", "SETSLOT", slot, "MIGRATING", idOf(importer));
+      const getNodeId = (each: number) => `${ids[primaries.indexOf(each)]}`;
+      await sendCommand(importer, "CLUSTER", "SETSLOT", slot, "IMPORTING", getNodeId(owner));
+      await sendCommand(owner, "CLUSTER", "SETSLOT", slot, "MIGRATING", getNodeId(importer));
       for (const write of ["async", "WAIT 1"]) {
         const store = await connect({ write });
         const client = store.clients[0]!;
         await client.put(key, new Uint8Array([1]));
         expect((await client.get(key)).values).toHaveLength(1);
-        expect(await command(importer, "DBSIZE")).toBe(1);
+        expect(await sendCommand(importer, "DBSIZE")).toBe(1);
         expect(await client.compareAndSet!(key, new Uint8Array([1]), new Uint8Array([2]))).toBe(
           true,
         );
         await client.delete(key);
-        expect(await command(importer, "DBSIZE")).toBe(0);
+        expect(await sendCommand(importer, "DBSIZE")).toBe(0);
         await store.close();
       }
       for (const each of [importer, owner])
-        await command(each, "CLUSTER", "SETSLOT", slot, "STABLE");
+        await sendCommand(each, "CLUSTER", "SETSLOT", slot, "STABLE");
     });
 
     test("a write that does not reach the replica is not acknowledged", async () => {
@@ -144,7 +144,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const key = Buffer.from("k");
       await store.clients[0]!.put(key, key);
       // Wait until the replicas have acknowledged this write, so that only the next write blocks.
-      for (const each of primaries) await command(each, "WAIT", "1", "0");
+      for (const each of primaries) await sendCommand(each, "WAIT", "1", "0");
       for (const name of servers!.names.slice(primaries.length)) await servers!.pause(name);
       try {
         const written = store.clients[0]!.put(key, key);
@@ -159,7 +159,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("reads at level replica are sent only to replicas", async () => {
       const store = await connect({ read: "replica" });
-      for (const each of primaries) await command(each, "CONFIG", "RESETSTAT");
+      for (const each of primaries) await sendCommand(each, "CONFIG", "RESETSTAT");
       // If a key has a hash tag (the text in its first braces), the tag determines its slot.
       for (let i = 0; i < 20; i++) {
         for (const key of [
@@ -175,7 +175,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         }
       }
       for (const each of primaries) {
-        expect(String(await command(each, "INFO", "commandstats"))).not.toContain("cmdstat_get:");
+        expect(String(await sendCommand(each, "INFO", "commandstats"))).not.toContain(
+          "cmdstat_get:",
+        );
       }
       await store.close();
     });
@@ -190,47 +192,65 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("one server that evicts or is less durable affects the entire cluster", async () => {
       const last = primaries.at(-1)!;
-      await command(last, "CONFIG", "SET", "appendonly", "no");
+      await sendCommand(last, "CONFIG", "SET", "appendonly", "no");
       const store = await connect();
       expect(store.durability).toBe("memory");
       expect(store.notes.join()).toMatch(/: appendfsync no or none; the weakest setting applies/);
       await store.close();
-      await command(last, "CONFIG", "SET", "maxmemory", "100mb");
-      await command(last, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+      await sendCommand(last, "CONFIG", "SET", "maxmemory", "100mb");
+      await sendCommand(last, "CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
       await expect(connect()).rejects.toMatchObject({
         code: "STORE_UNSUPPORTED",
         message: expect.stringMatching(`${last} evicts keys .*allkeys-lru`),
       });
-      await command(last, "CONFIG", "SET", "maxmemory", "0");
-      await command(last, "CONFIG", "SET", "appendonly", "yes");
+      await sendCommand(last, "CONFIG", "SET", "maxmemory", "0");
+      await sendCommand(last, "CONFIG", "SET", "appendonly", "yes");
     });
 
     test("an address with the wrong scheme suggests redis:// or redis-cluster://", async () => {
-      const alone = await freePort();
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir, "--port", `${alone}`];
-      await startServer("redis-server", plain, alone);
-      await expect(connect({}, alone)).rejects.toMatchObject({
+      const standalonePort = await findUnusedPort();
+      const baseArgs = [
+        "--bind",
+        "127.0.0.1",
+        "--save",
+        "",
+        "--dir",
+        dir,
+        "--port",
+        `${standalonePort}`,
+      ];
+      await startServer("redis-server", baseArgs, standalonePort);
+      await expect(connect({}, standalonePort)).rejects.toMatchObject({
         code: "STORE_ADDRESS",
-        message: `127.0.0.1:${alone} is not part of a Redis Cluster; use redis://127.0.0.1:${alone}`,
+        message: `127.0.0.1:${standalonePort} is not part of a Redis Cluster; use redis://127.0.0.1:${standalonePort}`,
       });
       const single = redisKind.connect(new URL(`redis://127.0.0.1:${port}`), USE);
       await expect(single).rejects.toMatchObject({
         code: "STORE_ADDRESS",
         message: `127.0.0.1:${port} is part of a Redis Cluster; use redis-cluster://127.0.0.1:${port}`,
       });
-      await expect(connect({}, await freePort())).rejects.toMatchObject({
+      await expect(connect({}, await findUnusedPort())).rejects.toMatchObject({
         code: "STORE_UNREACHABLE",
       });
     });
 
     test("a cluster with unassigned hash slots is rejected", async () => {
-      const alone = await freePort();
+      const standalonePort = await findUnusedPort();
       const home = fs.mkdtempSync(path.join(dir, "alone-"));
-      const cluster = ["--cluster-enabled", "yes", "--cluster-port", `${await freePort()}`];
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", home, "--port", `${alone}`];
-      await startServer("redis-server", [...plain, ...cluster], alone);
-      await command(alone, "CLUSTER", "ADDSLOTSRANGE", "0", "99");
-      await expect(connect({}, alone)).rejects.toMatchObject({
+      const cluster = ["--cluster-enabled", "yes", "--cluster-port", `${await findUnusedPort()}`];
+      const baseArgs = [
+        "--bind",
+        "127.0.0.1",
+        "--save",
+        "",
+        "--dir",
+        home,
+        "--port",
+        `${standalonePort}`,
+      ];
+      await startServer("redis-server", [...baseArgs, ...cluster], standalonePort);
+      await sendCommand(standalonePort, "CLUSTER", "ADDSLOTSRANGE", "0", "99");
+      await expect(connect({}, standalonePort)).rejects.toMatchObject({
         code: "STORE_UNREACHABLE",
         message: expect.stringContaining("some hash slots are not served by any server"),
       });
@@ -239,8 +259,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     test("credentials are sent to every server, and never appear in an error", async () => {
       const all = [...primaries, ...replicas];
       for (const each of all)
-        await command(each, "ACL", "SETUSER", "me", "on", ">p@ss", "~*", "+@all");
-      for (const each of all) await command(each, "ACL", "SETUSER", "default", "-@all");
+        await sendCommand(each, "ACL", "SETUSER", "me", "on", ">p@ss", "~*", "+@all");
+      for (const each of all) await sendCommand(each, "ACL", "SETUSER", "default", "-@all");
       const at = (login: string) => {
         return redisClusterKind.connect(new URL(`redis-cluster://${login}127.0.0.1:${port}`), USE);
       };
@@ -254,7 +274,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         message: expect.not.stringMatching("secret"),
       });
       for (const each of all) {
-        await command(`me:p%40ss@127.0.0.1:${each}`, "ACL", "SETUSER", "default", "+@all");
+        await sendCommand(`me:p%40ss@127.0.0.1:${each}`, "ACL", "SETUSER", "default", "+@all");
       }
     });
   },

@@ -8,29 +8,29 @@ import {
 } from "../../../../bench/stores/served/conformance.ts";
 import { claimSpace } from "../../../../bench/stores/served/served-store.ts";
 
-interface Cases extends StoreCaseContext {
+interface StoreTestOptions extends StoreCaseContext {
   /** Writes foreign data that conflicts with the given key space. */
-  readonly intrude: (space: string) => Promise<void>;
+  readonly writeForeignData: (space: string) => Promise<void>;
   /** Whether the store can scan keys in their order. Default: true. */
   readonly hasScans?: boolean;
   /** Other features that the store does not support, as `MissingFeatureError` names them. */
   readonly missingFeatures?: readonly string[];
 }
 
-export function storeCases({
+export function defineStoreTests({
   connect,
-  intrude,
+  writeForeignData,
   hasScans = true,
   missingFeatures = [],
-}: Cases): void {
+}: StoreTestOptions): void {
   for (const { name, needs, run } of STORE_CASES) {
     if (needs === undefined || hasScans) {
       test(name, async () => {
-        const lacking = await run({ connect }).catch((error) => {
+        const missing = await run({ connect }).catch((error) => {
           if (error instanceof MissingFeatureError) return error.message;
           throw error;
         });
-        if (lacking !== undefined) expect(missingFeatures).toContain(lacking);
+        if (missing !== undefined) expect(missingFeatures).toContain(missing);
       });
     }
   }
@@ -38,14 +38,14 @@ export function storeCases({
   test("a key space with foreign keys is rejected and left unchanged", async () => {
     const store = await connect({ space: "taken" });
     const entry = { space: "taken", scans: false, endpoint: "here" };
-    await intrude("taken");
+    await writeForeignData("taken");
     expect(await store.owner()).toBe("somebody else");
     await expect(claimSpace(store, { ...entry, isNew: true })).rejects.toMatchObject({
       code: "STORE_FOREIGN",
     });
-    const inTheWay = { connect: () => connect({ space: "taken" }) };
+    const occupied = { connect: () => connect({ space: "taken" }) };
     for (const { name, run } of STORE_CASES) {
-      await expect(run(inTheWay), name).rejects.toMatchObject({ code: "STORE_FOREIGN" });
+      await expect(run(occupied), name).rejects.toMatchObject({ code: "STORE_FOREIGN" });
     }
     expect(await store.owner()).toBe("somebody else");
     await store.clear();

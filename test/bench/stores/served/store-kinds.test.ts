@@ -31,7 +31,8 @@ test.each([
   await expect(parseStoreAddress(address)).rejects.toMatchObject({ code: "STORE_ADDRESS" });
 });
 
-const refusal = (text: string) => parseStoreAddress(text).then(String, ({ message }) => message);
+const getParseError = (text: string) =>
+  parseStoreAddress(text).then(String, ({ message }) => message);
 
 test.each([
   "postgres://me:p@ss/w0rd@db.example",
@@ -41,7 +42,7 @@ test.each([
   "etcd://me:p@ss/w0rd@a.example:1,b.example:2",
   "cassandra://me:12/w0rd@db.example",
 ])("%s has an ambiguous host, and is rejected without showing the password", async (address) => {
-  const error = await refusal(address);
+  const error = await getParseError(address);
   expect(error).toMatch(
     /:\/\/(db|a)\.example.*: an "@" after .* encode \/ as %2F, .* and @ as %40 in /,
   );
@@ -120,7 +121,7 @@ test.each([
   ["postgres://me:100%w0rd@h/d", "write % as %25"],
   ["postgres://h:port/d", "specify each server as HOST:PORT"],
 ])("%s is rejected, with the reason", async (address, cause) => {
-  const error = await refusal(address);
+  const error = await getParseError(address);
   expect(error).toMatch(new RegExp(cause));
   expect(error).not.toMatch("w0rd");
 });
@@ -139,10 +140,13 @@ test.each([
   ["scylla://h", "use cassandra://$"],
   ["redis-sentinel://:w0rd@a:26379,b:26379/0#main", "use redis://HOST:PORT of the primary"],
   ["etcd://h:2379 --user me:w0rd", "^etcd://h:2379: specify each server as HOST:PORT"],
-])("%s, in another program's syntax, is rejected with the correct syntax", async (text, told) => {
-  expect(await refusal(text)).toMatch(new RegExp(told));
-  expect(await refusal(text)).not.toMatch("w0rd");
-});
+])(
+  "%s, in another program's syntax, is rejected with the correct syntax",
+  async (text, pattern) => {
+    expect(await getParseError(text)).toMatch(new RegExp(pattern));
+    expect(await getParseError(text)).not.toMatch("w0rd");
+  },
+);
 
 test("a custom adapter's address is passed through, unless its host is ambiguous", () => {
   const kind = { name: "files", schemes: ["files"] } as unknown as ServedKind;

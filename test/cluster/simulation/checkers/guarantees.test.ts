@@ -23,7 +23,7 @@ import { Random } from "../../../../workloads/random.ts";
 
 describe("the guarantees of consistency levels", () => {
   const one = { dc1: 3 };
-  const two = { dc1: 3, dc2: 2 };
+  const twoCentres = { dc1: 3, dc2: 2 };
 
   test.each<[Consistency, Consistency, Record<string, number>, boolean]>([
     [{ count: 2 }, { count: 2 }, one, true],
@@ -32,15 +32,15 @@ describe("the guarantees of consistency levels", () => {
     [{ level: "ONE" }, { level: "ALL" }, one, true],
     [{ level: "ONE" }, { level: "ANY" }, one, false],
     [{ level: "ALL" }, { level: "ANY" }, one, false],
-    [{ level: "QUORUM" }, { level: "QUORUM" }, two, true],
-    [{ level: "LOCAL_QUORUM" }, { level: "LOCAL_QUORUM" }, two, false],
-    [{ level: "LOCAL_QUORUM" }, { level: "EACH_QUORUM" }, two, true],
-    [{ level: "LOCAL_ONE" }, { level: "EACH_QUORUM" }, two, false],
-    [{ level: "EACH_QUORUM" }, { count: 2 }, two, true],
+    [{ level: "QUORUM" }, { level: "QUORUM" }, twoCentres, true],
+    [{ level: "LOCAL_QUORUM" }, { level: "LOCAL_QUORUM" }, twoCentres, false],
+    [{ level: "LOCAL_QUORUM" }, { level: "EACH_QUORUM" }, twoCentres, true],
+    [{ level: "LOCAL_ONE" }, { level: "EACH_QUORUM" }, twoCentres, false],
+    [{ level: "EACH_QUORUM" }, { count: 2 }, twoCentres, true],
     [{}, {}, one, true],
-  ])("read %j and write %j on replicas %j overlap: %s", (read, write, replicas, meet) => {
-    expect(doQuorumsOverlap(read, write, replicas)).toBe(meet);
-    expect(doQuorumsOverlap(write, read, replicas)).toBe(meet);
+  ])("read %j and write %j on replicas %j overlap: %s", (read, write, replicas, overlaps) => {
+    expect(doQuorumsOverlap(read, write, replicas)).toBe(overlaps);
+    expect(doQuorumsOverlap(write, read, replicas)).toBe(overlaps);
   });
 
   test.each<[Consistency, number]>([
@@ -52,7 +52,7 @@ describe("the guarantees of consistency levels", () => {
     [{ level: "ALL" }, 5],
     [{ count: 1, primaries: 4 }, 4],
   ])("a write at %j is acknowledged by at least %i replicas", (write, copies) => {
-    expect(countAcknowledgedCopies(write, two)).toBe(copies);
+    expect(countAcknowledgedCopies(write, twoCentres)).toBe(copies);
   });
 });
 
@@ -63,7 +63,7 @@ test("drawn faults destroy fewer disks of a key than a write has copies", () => 
     const nodes = ["n1", "n2", "n3", "n4"].map((id) => ({ id, engine: "memory" }));
     const shape: SimulatedCluster = {
       ...drawShape(random, nodes),
-      ...shapeOf("strict", { count: 2 }),
+      ...createShapeSettings("strict", { count: 2 }),
     };
     const holders = [["n1", "n2", "n3"]];
     const faults = drawClusterFaults(random, shape, holders, 60_000);
@@ -74,7 +74,7 @@ test("drawn faults destroy fewer disks of a key than a write has copies", () => 
   expect(losses).toBeGreaterThan(10);
 });
 
-function shapeOf(
+function createShapeSettings(
   quorum: "strict" | "sloppy",
   write: Consistency,
 ): Pick<SimulatedCluster, "keyspace" | "requestSettings" | "timeoutMs"> {
@@ -91,14 +91,14 @@ describe("the checker of response metadata", () => {
   const drawn = drawShape(new Random(1), nodes);
   const ringNodes = nodes.map(({ id }) => ({ id, capacity: 1, rack: id, dc: "dc1" }));
 
-  function judge(
+  function runChecker(
     quorum: "strict" | "sloppy",
     pick: (primaries: string[], other: string) => Omit<SessionResponse["answeredBy"], "dcs">,
     siblings: readonly string[] = ["a:1"],
     write: Consistency = { count: 2 },
   ): string[] {
     const { ring: _, ...others } = drawn;
-    const shape: SimulatedCluster = { ...others, ...shapeOf(quorum, write), ringNodes };
+    const shape: SimulatedCluster = { ...others, ...createShapeSettings(quorum, write), ringNodes };
     const ring = planClusterRing(shape, new Random(1));
     const key = "k";
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
@@ -107,7 +107,7 @@ describe("the checker of response metadata", () => {
     const lists = new PreferenceLists(ring, shape.keyspace.replicas);
     const primaries = [...lists.of(positionOf(Buffer.from(key))).nodes];
     const other = nodes.find(({ id }) => !primaries.includes(id))!.id;
-    const answer: SessionResponse = {
+    const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "put", key },
       call: 0,
       recordCompletion: 1,
@@ -117,7 +117,7 @@ describe("the checker of response metadata", () => {
       answeredBy: { ...pick(primaries, other), dcs: ["dc1"] },
     };
     return checkResponseMetadata(
-      { answers: [answer], history, rings: [ring] },
+      { answers: [response], history, rings: [ring] },
       shape,
       false,
     ).violations.map(({ message }) => message);
@@ -125,10 +125,13 @@ describe("the checker of response metadata", () => {
 
   test("requires two distinct primaries for a count of two", () => {
     const both = (primaries: string[]) => ({ primaries: primaries.slice(1), fallbacks: [] });
-    expect(judge("strict", both)).toEqual([]);
-    const one = judge("strict", ([first]) => ({ primaries: [first!], fallbacks: [] }));
+    expect(runChecker("strict", both)).toEqual([]);
+    const one = runChecker("strict", ([first]) => ({ primaries: [first!], fallbacks: [] }));
     expect(one[0]).toContain('which does not satisfy {"count":2}');
-    const twice = judge("strict", ([first]) => ({ primaries: [first!, first!], fallbacks: [] }));
+    const twice = runChecker("strict", ([first]) => ({
+      primaries: [first!, first!],
+      fallbacks: [],
+    }));
     expect(twice[0]).toContain("twice");
   });
 
@@ -137,17 +140,19 @@ describe("the checker of response metadata", () => {
       primaries: [first!],
       fallbacks: [other],
     });
-    expect(judge("sloppy", mixed)).toEqual([]);
-    expect(judge("strict", mixed)[0]).toContain("although quorums are strict");
-    expect(judge("strict", mixed, ["a:1"], { level: "ANY" })).toEqual([]);
-    const few = judge("sloppy", mixed, ["a:1"], { count: 2, primaries: 2 });
+    expect(runChecker("sloppy", mixed)).toEqual([]);
+    expect(runChecker("strict", mixed)[0]).toContain("although quorums are strict");
+    expect(runChecker("strict", mixed, ["a:1"], { level: "ANY" })).toEqual([]);
+    const few = runChecker("sloppy", mixed, ["a:1"], { count: 2, primaries: 2 });
     expect(few[0]).toContain('"primaries":2');
   });
 
   test("requires a write to return its own value, and no sibling under lww", () => {
     const both = (primaries: string[]) => ({ primaries, fallbacks: [] });
-    expect(judge("strict", both, ["b:1"])[0]).toContain("is missing from the values it returned");
-    expect(judge("strict", both, ["a:1", "b:1"])[0]).toContain("more than one version");
+    expect(runChecker("strict", both, ["b:1"])[0]).toContain(
+      "is missing from the values it returned",
+    );
+    expect(runChecker("strict", both, ["a:1", "b:1"])[0]).toContain("more than one version");
   });
 });
 
@@ -169,12 +174,12 @@ describe("the checker of LOCAL levels", () => {
   const { ring: _, ...unplanned } = shape;
   const ring = planClusterRing(unplanned, new Random(1));
 
-  function judge(
+  function runChecker(
     primaries: string[],
     dcs: string[],
     where: Partial<SessionResponse>,
   ): string | undefined {
-    const answer: SessionResponse = {
+    const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k" },
       call: 0,
       recordCompletion: 1,
@@ -184,27 +189,27 @@ describe("the checker of LOCAL levels", () => {
       answeredBy: { primaries, fallbacks: [], dcs },
       ...where,
     };
-    const [wrong] = checkResponseMetadata(
-      { answers: [answer], history: [], rings: [ring] },
+    const [violation] = checkResponseMetadata(
+      { answers: [response], history: [], rings: [ring] },
       shape,
       false,
     ).violations;
-    return wrong?.message;
+    return violation?.message;
   }
 
   test("uses the data centre of the client, or else that of the coordinator", () => {
-    expect(judge(["a2", "a3"], ["a"], {})).toBeUndefined();
-    expect(judge(["b1", "b2"], ["b"], {})).toContain("does not satisfy");
-    expect(judge(["b1", "b2"], ["b"], { coordinator: "b3" })).toBeUndefined();
-    expect(judge(["a1", "a2"], ["a"], { dc: "b" })).toContain("does not satisfy");
-    expect(judge(["a1", "b2"], ["a", "b"], {})).toContain("does not satisfy");
+    expect(runChecker(["a2", "a3"], ["a"], {})).toBeUndefined();
+    expect(runChecker(["b1", "b2"], ["b"], {})).toContain("does not satisfy");
+    expect(runChecker(["b1", "b2"], ["b"], { coordinator: "b3" })).toBeUndefined();
+    expect(runChecker(["a1", "a2"], ["a"], { dc: "b" })).toContain("does not satisfy");
+    expect(runChecker(["a1", "b2"], ["a", "b"], {})).toContain("does not satisfy");
   });
 
   test("requires a response to list exactly the data centres that served it", () => {
-    expect(judge(["a1", "a2"], ["a", "b"], {})).toContain(
+    expect(runChecker(["a1", "a2"], ["a", "b"], {})).toContain(
       "from a, but lists the data centres a, b",
     );
-    expect(judge(["a1", "a2", "b1"], ["a"], {})).toContain(
+    expect(runChecker(["a1", "a2", "b1"], ["a"], {})).toContain(
       "from a, b, but lists the data centres a",
     );
   });
@@ -214,7 +219,7 @@ describe("the last-write-wins checker", () => {
   const context = (timeMs: number): string =>
     Buffer.from(encodeContext({ entries: [], timeMs, timeCounter: 0 })).toString("base64");
   let index = 0;
-  const event = (
+  const createEvent = (
     type: HistoryEvent["type"],
     f: "get" | "put" | "delete",
     timeMs?: number,
@@ -228,7 +233,7 @@ describe("the last-write-wins checker", () => {
     value: "v",
     ...(timeMs === undefined ? {} : { ctxOut: context(timeMs) }),
   });
-  const held = (timeMs: number) => ({
+  const createReplicaState = (timeMs: number) => ({
     replica: "n1",
     siblings: [],
     hash: 1,
@@ -237,54 +242,66 @@ describe("the last-write-wins checker", () => {
   });
 
   test("reports a read that returns an older value than a completed write", () => {
-    const write = [event("invoke", "put"), event("ok", "put", 7)];
-    const read = (timeMs: number) => [event("invoke", "get"), event("ok", "get", timeMs)];
-    const final = new Map([["k", [held(7)]]]);
-    const brokenBy = (history: HistoryEvent[], areReadsRegular: boolean): string[] =>
+    const write = [createEvent("invoke", "put"), createEvent("ok", "put", 7)];
+    const read = (timeMs: number) => [
+      createEvent("invoke", "get"),
+      createEvent("ok", "get", timeMs),
+    ];
+    const final = new Map([["k", [createReplicaState(7)]]]);
+    const listFailedCheckers = (history: HistoryEvent[], areReadsRegular: boolean): string[] =>
       checkLastWriteWins({ history, final }, { areReadsRegular }).flatMap(
         ({ checker, violations }) => violations.map(() => checker),
       );
-    expect(brokenBy([...write, ...read(7), ...read(9)], true)).toEqual([]);
-    expect(brokenBy([...write, ...read(6)], true)).toEqual(["regular"]);
-    expect(brokenBy([...write, ...read(6)], false)).toEqual([]);
-    const early = event("invoke", "get");
-    expect(brokenBy([early, ...write, event("ok", "get", 6)], true)).toEqual([]);
+    expect(listFailedCheckers([...write, ...read(7), ...read(9)], true)).toEqual([]);
+    expect(listFailedCheckers([...write, ...read(6)], true)).toEqual(["regular"]);
+    expect(listFailedCheckers([...write, ...read(6)], false)).toEqual([]);
+    const early = createEvent("invoke", "get");
+    expect(listFailedCheckers([early, ...write, createEvent("ok", "get", 6)], true)).toEqual([]);
   });
 
   test("accepts a read of the older of two versions created by the same put", () => {
-    const write = [event("invoke", "put"), { ...event("ok", "put", 7), siblings: ["v"] }];
-    const staleWith = (value: string): number => {
-      const read = { ...event("ok", "get", 6), siblings: [value] };
-      const history = [...write, event("invoke", "get"), read];
+    const write = [
+      createEvent("invoke", "put"),
+      { ...createEvent("ok", "put", 7), siblings: ["v"] },
+    ];
+    const countStaleReads = (value: string): number => {
+      const read = { ...createEvent("ok", "get", 6), siblings: [value] };
+      const history = [...write, createEvent("invoke", "get"), read];
       const claims = { areReadsRegular: true };
       return checkLastWriteWins({ history, final: new Map() }, claims)[1]!.violations.length;
     };
-    expect(staleWith("v")).toBe(0);
-    expect(staleWith("older")).toBe(1);
+    expect(countStaleReads("v")).toBe(0);
+    expect(countStaleReads("older")).toBe(1);
   });
 
   test("requires every replica to end with a version as new as the last write", () => {
-    const history = [event("invoke", "put"), event("ok", "put", 7)];
-    const final = new Map([["k", [held(7), held(6)]]]);
+    const history = [createEvent("invoke", "put"), createEvent("ok", "put", 7)];
+    const final = new Map([["k", [createReplicaState(7), createReplicaState(6)]]]);
     const claims = { areReadsRegular: false };
     expect(checkLastWriteWins({ history, final }, claims)[0]!.violations).toHaveLength(1);
   });
 
   test("accepts an absent key after a delete only if tombstones are purged", () => {
-    const nothing = { ...held(0), hash: 0 };
-    const lost = (history: HistoryEvent[], areDeletesForgotten: boolean, end = nothing): number => {
+    const absent = { ...createReplicaState(0), hash: 0 };
+    const lost = (history: HistoryEvent[], areTombstonesPurged: boolean, end = absent): number => {
       const final = new Map([["k", [end]]]);
-      const claims = { areReadsRegular: false, areTombstonesPurged: areDeletesForgotten };
+      const claims = { areReadsRegular: false, areTombstonesPurged };
       return checkLastWriteWins({ history, final }, claims)[0]!.violations.length;
     };
-    const put = [event("invoke", "put"), event("ok", "put", 7)];
-    const deletion = [event("invoke", "delete"), event("ok", "delete", 8)];
+    const put = [createEvent("invoke", "put"), createEvent("ok", "put", 7)];
+    const deletion = [createEvent("invoke", "delete"), createEvent("ok", "delete", 8)];
     expect(lost([...put, ...deletion], true)).toBe(0);
     expect(lost([...put, ...deletion], false)).toBe(1);
-    expect(lost([...put, ...deletion], true, held(7))).toBe(1);
-    expect(lost([...deletion, event("invoke", "put"), event("ok", "put", 9)], true)).toBe(1);
-    expect(lost([...put, event("invoke", "delete"), event("info", "delete")], true)).toBe(0);
-    expect(lost([...put, event("invoke", "delete"), event("fail", "delete")], true)).toBe(1);
+    expect(lost([...put, ...deletion], true, createReplicaState(7))).toBe(1);
+    expect(
+      lost([...deletion, createEvent("invoke", "put"), createEvent("ok", "put", 9)], true),
+    ).toBe(1);
+    expect(
+      lost([...put, createEvent("invoke", "delete"), createEvent("info", "delete")], true),
+    ).toBe(0);
+    expect(
+      lost([...put, createEvent("invoke", "delete"), createEvent("fail", "delete")], true),
+    ).toBe(1);
   });
 });
 
@@ -300,8 +317,8 @@ test("differing replicas and unreadable keys are reported as not converged", () 
     ["same", [state("n1", 1), state("n2", 1)]],
     ["other", [state("n1", 1), state("n2", 2)]],
   ]);
-  const keysOf = (unread: string[]) =>
+  const listViolatingKeys = (unread: string[]) =>
     checkReplicaConvergence({ final, unread }).violations.map(({ key }) => key);
-  expect(keysOf([])).toEqual(["other"]);
-  expect(keysOf(["same"])).toEqual(["same", "other"]);
+  expect(listViolatingKeys([])).toEqual(["other"]);
+  expect(listViolatingKeys(["same"])).toEqual(["same", "other"]);
 });

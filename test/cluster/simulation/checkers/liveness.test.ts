@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { EventType, HistoryEvent } from "../../../../cluster/checking/history.ts";
 import { checkRequestLiveness } from "../../../../cluster/simulation/checkers/liveness.ts";
 
-function event(index: number, atMs: number, process: number, type: EventType): HistoryEvent {
+function createEvent(index: number, atMs: number, process: number, type: EventType): HistoryEvent {
   const session = `s${process}`;
   return { index, time: atMs * 1e6, process, session, type, f: "get", key: "k", node: "n1" };
 }
@@ -10,20 +10,22 @@ function event(index: number, atMs: number, process: number, type: EventType): H
 describe("the liveness checker", () => {
   test("allows failed requests before the faults end, but not afterwards", () => {
     const history = [
-      event(0, 10, 1, "invoke"),
-      event(1, 50, 1, "info"),
-      event(2, 110, 1, "invoke"),
-      event(3, 120, 1, "ok"),
+      createEvent(0, 10, 1, "invoke"),
+      createEvent(1, 50, 1, "info"),
+      createEvent(2, 110, 1, "invoke"),
+      createEvent(3, 120, 1, "ok"),
     ];
     expect(checkRequestLiveness(history, 100)).toMatchObject({ operations: 1, violations: [] });
     expect(checkRequestLiveness(history, 5).violations).toHaveLength(1);
   });
 
   test("reports a timeout, a missing response, and a stuck session", () => {
-    const timedOut = [event(0, 110, 1, "invoke"), event(1, 150, 1, "info")];
+    const timedOut = [createEvent(0, 110, 1, "invoke"), createEvent(1, 150, 1, "info")];
     expect(checkRequestLiveness(timedOut, 100).violations[0]!.message).toContain("did not succeed");
-    expect(checkRequestLiveness([event(0, 110, 1, "invoke")], 100).violations).toHaveLength(1);
-    const gone = [event(0, 10, 1, "invoke"), event(1, 20, 1, "ok")];
-    expect(checkRequestLiveness(gone, 100).violations[0]!.message).toContain("is stuck");
+    expect(checkRequestLiveness([createEvent(0, 110, 1, "invoke")], 100).violations).toHaveLength(
+      1,
+    );
+    const stuck = [createEvent(0, 10, 1, "invoke"), createEvent(1, 20, 1, "ok")];
+    expect(checkRequestLiveness(stuck, 100).violations[0]!.message).toContain("is stuck");
   });
 });

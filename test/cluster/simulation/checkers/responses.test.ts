@@ -23,14 +23,17 @@ import { Random } from "../../../../workloads/random.ts";
 const KEYS = ["k0", "k1", "k2", "k3", "k4"];
 const VALUE = Buffer.from("v");
 
-function pageOf(keys: readonly string[], next?: string, values = [VALUE]): MultiKeyPage {
+function createPage(keys: readonly string[], next?: string, values = [VALUE]): MultiKeyPage {
   const entries = keys.map((key) => ({ key, values, context: undefined }));
   const answeredBy = { primaries: [], fallbacks: [], dcs: [] };
   return { entries, next, answeredBy, coordinator: "n1", attempts: 1 };
 }
 
-function told(more: Partial<PlannedOperation>, pages: readonly MultiKeyPage[]): string | undefined {
-  const operation: PlannedOperation = { session: 0, atMs: 0, f: "get", key: "k0", ...more };
+function findViolation(
+  overrides: Partial<PlannedOperation>,
+  pages: readonly MultiKeyPage[],
+): string | undefined {
+  const operation: PlannedOperation = { session: 0, atMs: 0, f: "get", key: "k0", ...overrides };
   const reads = [{ operation, call: 6, pages: [...pages] }];
   const { operations, violations } = checkMultiKeyReads(reads, KEYS);
   expect(operations).toBe(pages.length);
@@ -41,12 +44,12 @@ describe("the checker of multi-key reads", () => {
   const alsoKeys = ["k3", "k1"];
 
   test("requires the requested keys, in the requested order", () => {
-    expect(told({ alsoKeys }, [pageOf(["k0", "k3", "k1"])])).toBeUndefined();
-    expect(told({ alsoKeys }, [])).toBeUndefined();
-    expect(told({ alsoKeys }, [pageOf(["k0", "k1", "k3"])])).toContain(
+    expect(findViolation({ alsoKeys }, [createPage(["k0", "k3", "k1"])])).toBeUndefined();
+    expect(findViolation({ alsoKeys }, [])).toBeUndefined();
+    expect(findViolation({ alsoKeys }, [createPage(["k0", "k1", "k3"])])).toContain(
       "k0, k1, k3, expected k0, k3",
     );
-    expect(told({ alsoKeys }, [pageOf(["k0", "k3"])])).toContain(
+    expect(findViolation({ alsoKeys }, [createPage(["k0", "k3"])])).toContain(
       "line 7 has the keys k0, k3, expected",
     );
   });
@@ -54,30 +57,32 @@ describe("the checker of multi-key reads", () => {
   const scan = { pageKeys: 2, pauseMs: 1 };
 
   test("accepts a scan whose keys ascend across pages", () => {
-    const ends = pageOf(["k3"]);
-    expect(told({ scan }, [pageOf(["k0", "k1"], "k2"), ends])).toBeUndefined();
+    const lastPage = createPage(["k3"]);
+    expect(findViolation({ scan }, [createPage(["k0", "k1"], "k2"), lastPage])).toBeUndefined();
     // An interrupted scan and empty pages are valid too.
-    expect(told({ scan }, [pageOf(["k0"], "k1"), pageOf([], "k3")])).toBeUndefined();
-    expect(told({ scan: { ...scan, to: "k4" } }, [ends])).toBeUndefined();
+    expect(
+      findViolation({ scan }, [createPage(["k0"], "k1"), createPage([], "k3")]),
+    ).toBeUndefined();
+    expect(findViolation({ scan: { ...scan, to: "k4" } }, [lastPage])).toBeUndefined();
   });
 
   test.each<[string, Partial<PlannedOperation>, MultiKeyPage[]]>([
-    ["has 3 keys in a page, but the limit is 2", { scan }, [pageOf(["k0", "k1", "k2"])]],
-    ["has the key k0 after k1", { scan }, [pageOf(["k1", "k0"])]],
-    ["has the key k1 after k1", { scan }, [pageOf(["k1", "k1"])]],
-    ["has the key k0 in a page that starts at k1", { scan, key: "k1" }, [pageOf(["k0"])]],
-    ["in a page that starts at k2", { scan }, [pageOf(["k0"], "k2"), pageOf(["k1"])]],
-    ["has the key k2 in a page that ends before k2", { scan }, [pageOf(["k1", "k2"], "k2")]],
-    ["in a page that ends before k3", { scan: { ...scan, to: "k3" } }, [pageOf(["k3"])]],
+    ["has 3 keys in a page, but the limit is 2", { scan }, [createPage(["k0", "k1", "k2"])]],
+    ["has the key k0 after k1", { scan }, [createPage(["k1", "k0"])]],
+    ["has the key k1 after k1", { scan }, [createPage(["k1", "k1"])]],
+    ["has the key k0 in a page that starts at k1", { scan, key: "k1" }, [createPage(["k0"])]],
+    ["in a page that starts at k2", { scan }, [createPage(["k0"], "k2"), createPage(["k1"])]],
+    ["has the key k2 in a page that ends before k2", { scan }, [createPage(["k1", "k2"], "k2")]],
+    ["in a page that ends before k3", { scan: { ...scan, to: "k3" } }, [createPage(["k3"])]],
     [
       "does not advance: a page starts at k1 and continues at k1",
       { scan },
-      [pageOf(["k0"], "k1"), pageOf([], "k1")],
+      [createPage(["k0"], "k1"), createPage([], "k1")],
     ],
-    ["has the key k9, which no client wrote", { scan }, [pageOf(["k9"])]],
-    ["has the key k1 without a value", { scan }, [pageOf(["k1"], undefined, [])]],
+    ["has the key k9, which no client wrote", { scan }, [createPage(["k9"])]],
+    ["has the key k1 without a value", { scan }, [createPage(["k1"], undefined, [])]],
   ])("reports an invalid scan: %s", (message, operation, pages) => {
-    expect(told(operation, pages)).toContain(message);
+    expect(findViolation(operation, pages)).toContain(message);
   });
 });
 
@@ -93,25 +98,25 @@ test("the responders of a multi-key read must form a quorum for each key", () =>
   const ring = planClusterRing(shape, new Random(1));
   const primaries = new PreferenceLists(ring, { dc1: 3 }).of(positionOf(Buffer.from("k0"))).nodes;
   const others = nodes.map(({ id }) => id).filter((id) => !primaries.includes(id));
-  const judge = (answered: readonly string[]): number => {
+  const countViolations = (responders: readonly string[]): number => {
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
       return { index, time: index, process: 0, type, f: "get", key: "k0", value: null };
     });
-    const answer: SessionResponse = {
+    const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k0", alsoKeys: ["k1"] },
       call: 0,
       recordCompletion: 1,
       coordinator: "n1",
       attempts: 1,
       requestSettings: shape.requestSettings,
-      answeredBy: { primaries: answered, fallbacks: [], dcs: ["dc1"] },
+      answeredBy: { primaries: responders, fallbacks: [], dcs: ["dc1"] },
     };
-    return checkResponseMetadata({ answers: [answer], history, rings: [ring] }, shape, false)
+    return checkResponseMetadata({ answers: [response], history, rings: [ring] }, shape, false)
       .violations.length;
   };
-  expect(judge([...primaries.slice(1), ...others])).toBe(0);
+  expect(countViolations([...primaries.slice(1), ...others])).toBe(0);
   // Enough nodes responded in total, but only one of them is a replica of the key.
-  expect(judge([primaries[0]!, ...others])).toBe(1);
+  expect(countViolations([primaries[0]!, ...others])).toBe(1);
 });
 
 test("generated scans have several pages, and cover all keys or a range", () => {

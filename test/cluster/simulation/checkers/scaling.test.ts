@@ -11,19 +11,19 @@ import {
 } from "../../../../cluster/simulation/checkers/scaling.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-const PER_NODE = 100;
+const REQUESTS_PER_NODE = 100;
 const settings = createAutoscale({
   min: 2,
   max: 9,
-  requestsPerSecond: PER_NODE,
+  requestsPerSecond: REQUESTS_PER_NODE,
   intervalMs: 500,
   smoothingMs: 3000,
   coolDownMs: 6000,
 });
-const EVERY_MS = 500;
+const SAMPLE_INTERVAL_MS = 500;
 
 const rings = new Map<number, Ring>();
-function ringOf(nodes: number): Ring {
+function getRing(nodes: number): Ring {
   const known = rings.get(nodes);
   if (known !== undefined) return known;
   const members = Array.from({ length: nodes }, (_, i) => {
@@ -39,19 +39,22 @@ function ringOf(nodes: number): Ring {
  * Returns the names of the checkers that report a violation. `sizes` has pairs of a time and the
  * ring size from that time on; `needed` returns how many nodes the load requires.
  */
-function broken(sizes: readonly (readonly [number, number])[], needed: (atMs: number) => number) {
+function listFailedCheckers(
+  sizes: readonly (readonly [number, number])[],
+  needed: (atMs: number) => number,
+) {
   const plans: ObservedPlan[] = sizes.flatMap(([atMs, nodes], epoch) => [
-    ...(atMs === 0 ? [] : [{ atMs, epoch, step: "transfer" as const, ring: ringOf(nodes) }]),
-    { atMs, epoch, step: "stable" as const, ring: ringOf(nodes) },
+    ...(atMs === 0 ? [] : [{ atMs, epoch, step: "transfer" as const, ring: getRing(nodes) }]),
+    { atMs, epoch, step: "stable" as const, ring: getRing(nodes) },
   ]);
   const samples = Array.from({ length: 120 }, (_, i) => {
-    const atMs = (i + 1) * EVERY_MS;
+    const atMs = (i + 1) * SAMPLE_INTERVAL_MS;
     const nodes = sizes.findLast(([fromMs]) => fromMs <= atMs)![1];
-    const requests = (needed(atMs) * PER_NODE * EVERY_MS) / 1000;
+    const requests = (needed(atMs) * REQUESTS_PER_NODE * SAMPLE_INTERVAL_MS) / 1000;
     return { atMs, nodes, requests, hasRestart: false };
   });
   const verdicts = checkAutoscaling({ settings, plans, samples, conflictingEpochs: new Set() });
-  return verdicts.filter((it) => it.violations.length > 0).map(({ checker }) => checker);
+  return verdicts.filter((verdict) => verdict.violations.length > 0).map(({ checker }) => checker);
 }
 
 describe("a ring", () => {
@@ -61,16 +64,18 @@ describe("a ring", () => {
       [14_000, 6],
       [48_000, 3],
     ] as const;
-    expect(broken(sizes, (atMs) => (atMs > 5000 && atMs < 30_000 ? 6 : 2.5))).toEqual([]);
+    expect(listFailedCheckers(sizes, (atMs) => (atMs > 5000 && atMs < 30_000 ? 6 : 2.5))).toEqual(
+      [],
+    );
   });
 
   test("that grows too slowly, one node at a time, fails the demand check", () => {
     const sizes = [0, 1, 2, 3, 4].map((step) => [step * 13_000, 3 + step] as const);
-    expect(broken(sizes, () => 8)).toEqual(["demand"]);
+    expect(listFailedCheckers(sizes, () => 8)).toEqual(["demand"]);
   });
 
   test("that is twice as large as needed all day fails the demand check", () => {
-    expect(broken([[0, 8]], () => 4)).toEqual(["demand"]);
+    expect(listFailedCheckers([[0, 8]], () => 4)).toEqual(["demand"]);
   });
 
   test("that adds a node right after removing one fails the flapping check", () => {
@@ -80,7 +85,7 @@ describe("a ring", () => {
       [30_100, 3],
     ] as const;
     // The ring was also too small while it had two nodes.
-    expect(broken(sizes, () => 2.8)).toEqual(["flapping", "demand"]);
+    expect(listFailedCheckers(sizes, () => 2.8)).toEqual(["flapping", "demand"]);
   });
 
   test("that removes a new node within the cool-down fails the flapping check", () => {
@@ -89,10 +94,10 @@ describe("a ring", () => {
       [30_000, 4],
       [34_000, 3],
     ] as const;
-    expect(broken(sizes, () => 2.8)).toEqual(["flapping"]);
+    expect(listFailedCheckers(sizes, () => 2.8)).toEqual(["flapping"]);
   });
 
   test("with more nodes than allowed fails the bounds check", () => {
-    expect(broken([[0, 10]], () => 10)).toEqual(["bounds"]);
+    expect(listFailedCheckers([[0, 10]], () => 10)).toEqual(["bounds"]);
   });
 });

@@ -11,12 +11,12 @@ import { defaultScenario } from "../../../../cluster/simulation/scenarios/defaul
 import { Random } from "../../../../workloads/random.ts";
 import { runScenario } from "../run-scenario.ts";
 
-const REST_MS = 5000;
+const IDLE_MS = 5000;
 
 const PLAN: ClusterPlan = {
   chaosMs: 100,
   settleMs: 100,
-  idleMs: REST_MS,
+  idleMs: IDLE_MS,
   faults: [],
   operations: [],
   nodes: [{ id: "n1", engine: "memory" }],
@@ -31,7 +31,7 @@ const PLAN: ClusterPlan = {
 test("a run continues for the full idle period after the audit begins", async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const { world, auditMs } = await runCluster(PLAN, new Random(seed), undefined);
-    expect(world.nowMs, `seed ${seed}`).toBeGreaterThanOrEqual(auditMs + REST_MS);
+    expect(world.nowMs, `seed ${seed}`).toBeGreaterThanOrEqual(auditMs + IDLE_MS);
   }
 });
 

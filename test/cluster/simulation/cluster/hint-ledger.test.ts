@@ -8,7 +8,7 @@ import { createPolicy } from "../../../../cluster/versioning/policy.ts";
 
 describe("the hint ledger", () => {
   const hint = { target: "n2", keyspace: "data", key: Buffer.from("k") };
-  const messages = (ledger: HintLedger): string[] =>
+  const listViolations = (ledger: HintLedger): string[] =>
     checkHintLedgers([ledger]).violations.map(({ message }) => message);
 
   test("requires a stored hint to survive restarts until it is removed", () => {
@@ -20,7 +20,7 @@ describe("the hint ledger", () => {
     ledger.begin(false);
     ledger.loaded();
     ledger.kept(hint);
-    expect(messages(ledger)).toEqual(["n1 still has a hint of key k for n2"]);
+    expect(listViolations(ledger)).toEqual(["n1 still has a hint of key k for n2"]);
     ledger.begin(false);
     ledger.found(hint);
     ledger.loaded();
@@ -31,7 +31,7 @@ describe("the hint ledger", () => {
     ledger.kept(hint);
     ledger.begin(false);
     ledger.loaded();
-    expect(messages(ledger)).toEqual(["n1 lost its hint of key k for n2 in a restart"]);
+    expect(listViolations(ledger)).toEqual(["n1 lost its hint of key k for n2 in a restart"]);
     expect(ledger.pending).toEqual([]);
   });
 
@@ -49,7 +49,7 @@ describe("the hint ledger", () => {
   });
 
   /** Returns a fixture in which n1 holds one version of the key. */
-  function written() {
+  function createFixture() {
     const policy = createPolicy("dvv");
     const first = policy.update(undefined, {
       value: Buffer.from("v"),
@@ -60,16 +60,16 @@ describe("the hint ledger", () => {
     if (first.outcome === "refused") throw new Error("the first write must be accepted");
     const set = policy.encode(first.set);
     const held = new Map([["n1", set]]);
-    const facts: HintCheckContext = {
+    const context: HintCheckContext = {
       hasIntactDisk: () => true,
       wasNeverFull: () => true,
       findOwners: () => ["n1", "n2", "n3"],
     };
-    return { policy, held, set, facts };
+    return { policy, held, set, facts: context };
   }
 
   test("requires the target to have the write once its hint is removed", async () => {
-    const { policy, held, set, facts } = written();
+    const { policy, held, set, facts: context } = createFixture();
     const ledger = new HintLedger(
       "n1",
       async (node) => held.get(node),
@@ -79,23 +79,27 @@ describe("the hint ledger", () => {
     ledger.kept(hint);
     await Promise.resolve(); // Lets the ledger read the node's version.
     ledger.removed(hint, "delivered");
-    await ledger.checkTargets(policy, { ...facts, hasIntactDisk: () => false });
-    await ledger.checkTargets(policy, { ...facts, wasNeverFull: () => false });
-    expect(messages(ledger)).toEqual([]);
-    await ledger.checkTargets(policy, facts);
-    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
+    await ledger.checkTargets(policy, { ...context, hasIntactDisk: () => false });
+    await ledger.checkTargets(policy, { ...context, wasNeverFull: () => false });
+    expect(listViolations(ledger)).toEqual([]);
+    await ledger.checkTargets(policy, context);
+    expect(listViolations(ledger)).toEqual([
+      "n1 removed its hint of key k before n2 had the write",
+    ]);
     ledger.violations.length = 0;
     held.set("n2", set);
-    await ledger.checkTargets(policy, facts);
-    expect(messages(ledger)).toEqual([]);
+    await ledger.checkTargets(policy, context);
+    expect(listViolations(ledger)).toEqual([]);
     // It is still a violation if n1 has since lost the write too, because the write was durable.
     held.clear();
-    await ledger.checkTargets(policy, facts);
-    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
+    await ledger.checkTargets(policy, context);
+    expect(listViolations(ledger)).toEqual([
+      "n1 removed its hint of key k before n2 had the write",
+    ]);
   });
 
   test("requires the other owners to have the write of an expired hint", async () => {
-    const { policy, held, set, facts } = written();
+    const { policy, held, set, facts: context } = createFixture();
     const ledger = new HintLedger(
       "n1",
       async (node) => held.get(node),
@@ -107,11 +111,13 @@ describe("the hint ledger", () => {
     ledger.removed(hint, "expired");
     await Promise.resolve();
     // The node that held the hint is not an owner.
-    await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });
-    expect(messages(ledger)).toEqual(["n1 removed its hint of key k before n2 had the write"]);
+    await ledger.checkTargets(policy, { ...context, findOwners: () => ["n2", "n3"] });
+    expect(listViolations(ledger)).toEqual([
+      "n1 removed its hint of key k before n2 had the write",
+    ]);
     ledger.violations.length = 0;
     held.set("n3", set);
-    await ledger.checkTargets(policy, { ...facts, findOwners: () => ["n2", "n3"] });
-    expect(messages(ledger)).toEqual([]);
+    await ledger.checkTargets(policy, { ...context, findOwners: () => ["n2", "n3"] });
+    expect(listViolations(ledger)).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@ import { Random } from "../../../../workloads/random.ts";
 import { upTo } from "../run-scenario.ts";
 
 /** Returns the maximum number of writes to one key during a single fault. */
-function writesMax({ faults, operations }: ClusterPlan): number {
+function countMaxWritesDuringFault({ faults, operations }: ClusterPlan): number {
   const times = new Map<string, number[]>();
   for (const { f, key, atMs } of operations) {
     if (f !== "get") times.set(key, [...(times.get(key) ?? []), atMs]);
@@ -27,7 +27,7 @@ test.each([deletes, hintsScenario])(
       for (const minutes of [1, 3]) {
         const plan = drawPlan(scenario, new Random(seed), minutes) as ClusterPlan;
         const { requestMemory } = plan.shape.keyspace;
-        expect(writesMax(plan), `seed ${seed}`).toBeLessThanOrEqual(requestMemory);
+        expect(countMaxWritesDuringFault(plan), `seed ${seed}`).toBeLessThanOrEqual(requestMemory);
       }
     }
   },

@@ -18,13 +18,13 @@ test("a stopped member is pinged after 1.55 periods, and then suspected", async 
 });
 
 test("false suspicions match SWIM's formula, and more indirect probes reduce them", async () => {
-  const mistakesOf = async (protocol: "swim" | "ringbench") => {
+  const measureWithLoss = async (protocol: "swim" | "ringbench") => {
     const settings = { ...QUIET, protocol, lossPercent: 10, periods: 150, random: new Random(1) };
     return measureDetection(settings);
   };
-  const [paper, ours] = [await mistakesOf("swim"), await mistakesOf("ringbench")];
-  const arrives = 0.9;
-  const expected = (1 - arrives ** 2) * (1 - arrives ** 4);
+  const [paper, ours] = [await measureWithLoss("swim"), await measureWithLoss("ringbench")];
+  const deliveryRate = 0.9;
+  const expected = (1 - deliveryRate ** 2) * (1 - deliveryRate ** 4);
   expect(Math.abs(paper.falseSuspicions / expected - 1)).toBeLessThan(0.24);
   expect(ours.falseSuspicions).toBeLessThan(paper.falseSuspicions / 3);
   expect([paper.falseDeaths, paper.firstPing]).toEqual([0, undefined]);

@@ -5,23 +5,23 @@ import { autoscale } from "../../../../cluster/simulation/scenarios/autoscale.ts
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 /** Outside the nightly run: one short simulated day with two replicas, which runs quickly. */
-const DAY = { seeds: [3], minutes: 0.4 };
+const QUICK_RUN = { seeds: [3], minutes: 0.4 };
 
 test("the number of nodes follows demand, and no write is lost", async () => {
-  const options = isNightly ? { seeds: upTo(200), minutes: 1 } : DAY;
+  const options = isNightly ? { seeds: upTo(200), minutes: 1 } : QUICK_RUN;
   const { violations, measures, checked } = await runScenario(autoscale, options);
   expect(violations).toEqual([]);
   for (const checker of ["plans", "bounds", "flapping", "demand"]) {
     expect(checked[checker], checker).toBeGreaterThan(0);
   }
-  const figures = autoscale.computeMetrics!(measures.counts!);
-  const { nodes, needed } = figures as { readonly [name: string]: Record<string, number> };
+  const metrics = autoscale.computeMetrics!(measures.counts!);
+  const { nodes, needed } = metrics as { readonly [name: string]: Record<string, number> };
   expect(nodes!.h12! - nodes!.h00!).toBeGreaterThan(2);
   expect(needed!.h00).toBeLessThan(2);
-  expect(figures.additions).toBeGreaterThan(0);
-  expect(figures.removals).toBeGreaterThan(0);
-  expect(figures.movedAgainstIdeal).toBeGreaterThan(0.9);
-  expect(figures.movedAgainstIdeal).toBeLessThan(1.2);
+  expect(metrics.additions).toBeGreaterThan(0);
+  expect(metrics.removals).toBeGreaterThan(0);
+  expect(metrics.movedAgainstIdeal).toBeGreaterThan(0.9);
+  expect(metrics.movedAgainstIdeal).toBeLessThan(1.2);
 });
 
 test.runIf(isNightly)("nightly: each epoch has one ring even if all voters decide", async () => {
@@ -38,7 +38,7 @@ test.runIf(isNightly)("nightly: each epoch has one ring even if all voters decid
   expect(refused.join("\n")).toContain("another ring change was decided first");
 });
 
-async function isFound(bug: string, checker: string, minutes: number): Promise<boolean> {
+async function isCaught(bug: string, checker: string, minutes: number): Promise<boolean> {
   // Outside the nightly run, start at a seed that is known to expose the bug.
   for (let seed = isNightly ? 1 : 3; seed < 100; seed++) {
     const { violations } = await runScenario(autoscale, { seeds: [seed], minutes, planted: bug });
@@ -50,7 +50,7 @@ async function isFound(bug: string, checker: string, minutes: number): Promise<b
 test.each([["autoscale-ignores-minimum", "bounds", 0.2]])(
   "the planted bug %s is caught by the %s checker",
   async (bug, checker, minutes) => {
-    expect(await isFound(bug, checker, minutes)).toBe(true);
+    expect(await isCaught(bug, checker, minutes)).toBe(true);
   },
 );
 
@@ -61,5 +61,5 @@ test.runIf(isNightly).each([
   ["autoscale-sees-itself", "demand", 0.8],
   ["two-scalers-act", "plans", 0.4],
 ])("nightly: the planted bug %s is caught by the %s checker", async (bug, checker, minutes) => {
-  expect(await isFound(bug, checker, minutes)).toBe(true);
+  expect(await isCaught(bug, checker, minutes)).toBe(true);
 });

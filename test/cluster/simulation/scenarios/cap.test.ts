@@ -4,7 +4,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.2;
 
-interface Side {
+interface RunMetrics {
   readonly minority: { readonly asked: number; readonly answered: number };
   readonly majority: { readonly asked: number; readonly availability: number };
   readonly reads: number;
@@ -43,8 +43,11 @@ describe("the CAP scenario (one network partition)", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = cap.computeMetrics!(measures.counts!) as unknown as Record<"cp" | "ap", Side>;
-    const { cp, ap } = figures;
+    const metrics = cap.computeMetrics!(measures.counts!) as unknown as Record<
+      "cp" | "ap",
+      RunMetrics
+    >;
+    const { cp, ap } = metrics;
     expect(cp.minority).toMatchObject({ answered: 0, availability: 0 });
     expect(cp.minority.asked).toBeGreaterThan(100 * seeds.length);
     expect(cp.majority.availability).toBeGreaterThan(0.99);
@@ -94,7 +97,7 @@ describe("the CAP scenario (one network partition)", () => {
         minutes: MINUTES,
         planted,
       });
-      expect(violations.map((it) => it.checker)).toContain(checker);
+      expect(violations.map((violation) => violation.checker)).toContain(checker);
     },
   );
 });

@@ -6,15 +6,15 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.1;
 
-interface Level {
+interface LevelMetrics {
   readonly before: { readonly availability: number };
   readonly during: { readonly asked: number; readonly availability: number };
   readonly after: { readonly availability: number };
 }
 
-interface Figures {
+interface OutageMetrics {
   /** By consistency level, for the clients in the data centres that stay up. */
-  readonly left: Readonly<Record<string, Level>>;
+  readonly left: Readonly<Record<string, LevelMetrics>>;
   readonly hints: { readonly stored: number; readonly expired: number };
   readonly repair: { readonly keys: number };
 }
@@ -25,11 +25,11 @@ test("only levels that need the lost data centre fail, and it catches up later",
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures } = await runScenario(dcOutage, { seeds, minutes: MINUTES });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-  const figures = dcOutage.computeMetrics!(measures.counts!) as unknown as Record<
+  const metrics = dcOutage.computeMetrics!(measures.counts!) as unknown as Record<
     "within" | "beyond",
-    Record<string, Figures>
+    Record<string, OutageMetrics>
   >;
-  for (const [centres, { left }] of Object.entries(figures.within)) {
+  for (const [centres, { left }] of Object.entries(metrics.within)) {
     const expected = { ONE: 1, LOCAL_QUORUM: 1, QUORUM: centres === "centres3" ? 1 : 0 };
     for (const [level, availability] of Object.entries({ ...expected, EACH_QUORUM: 0 })) {
       expect(left[level]!.during.asked, level).toBeGreaterThan(5);
@@ -40,7 +40,7 @@ test("only levels that need the lost data centre fail, and it catches up later",
       });
     }
   }
-  const { within, beyond } = figures;
+  const { within, beyond } = metrics;
   for (const centres of Object.keys(within)) {
     expect(within[centres]!.hints.stored).toBeGreaterThan(20);
     expect(within[centres]!.hints.expired).toBe(0);
@@ -64,6 +64,6 @@ test.each(BUGS)(
   async (planted, checker, seed) => {
     const options = { seeds: [seed], minutes: MINUTES, planted };
     const { violations } = await runScenario(dcOutage, options);
-    expect(violations.map((it) => it.checker)).toContain(checker);
+    expect(violations.map((violation) => violation.checker)).toContain(checker);
   },
 );

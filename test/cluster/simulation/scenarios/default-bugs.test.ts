@@ -9,7 +9,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 const SEEDS_MAX = 500;
 
 /** For each bug, a checker that catches it. */
-const JUDGES: Readonly<Record<string, string>> = {
+const CHECKER_BY_BUG: Readonly<Record<string, string>> = {
   "ack-after-one": "answers",
   "ack-before-durable": "lost-writes",
   "always-not-done": "siblings",
@@ -41,10 +41,10 @@ const JUDGES: Readonly<Record<string, string>> = {
 };
 
 /** Bugs that are caught within the first few short seeds. */
-const QUICK = ["ack-after-one", "hints-forgotten", "read-one-less"];
+const QUICK_BUGS = ["ack-after-one", "hints-forgotten", "read-one-less"];
 
 /** Returns the first of `seedsMax` seeds in which the bug's checker catches it, or undefined. */
-async function seedThatShows(
+async function findExposingSeed(
   bug: string,
   seedsMax: number,
   minutes: number,
@@ -55,8 +55,8 @@ async function seedThatShows(
     minutes,
     planted: bug,
     onSeed: (seed, { verdicts }) => {
-      const judge = verdicts.find(({ checker }) => checker === JUDGES[bug]);
-      if (judge !== undefined && judge.violations.length > 0) found = seed;
+      const verdict = verdicts.find(({ checker }) => checker === CHECKER_BY_BUG[bug]);
+      if (verdict !== undefined && verdict.violations.length > 0) found = seed;
     },
     isInterrupted: () => found !== undefined,
   });
@@ -67,23 +67,27 @@ describe("planted bugs", () => {
   test("all exist in the production code", () => {
     const sources = fs.globSync("cluster/**/*.ts", { exclude: ["cluster/simulation/**"] });
     const texts = sources.map((file) => fs.readFileSync(file, "utf8"));
-    const isThere = (bug: string): boolean => {
+    const isInSource = (bug: string): boolean => {
       return texts.some((text) => text.includes(`isPlanted("${bug}")`));
     };
-    expect(Object.keys(JUDGES).filter((bug) => !isThere(bug))).toEqual([]);
+    expect(Object.keys(CHECKER_BY_BUG).filter((bug) => !isInSource(bug))).toEqual([]);
   });
 
   test("all have a checker assigned", () => {
     const bugs = defaultScenario.bugs.map(({ name }) => name);
-    expect(Object.keys(JUDGES).sort()).toEqual([...bugs].sort());
+    expect(Object.keys(CHECKER_BY_BUG).sort()).toEqual([...bugs].sort());
     expect(bugs.length).toBeGreaterThanOrEqual(15);
   });
 
-  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("%s is caught by its checker", async (bug) => {
-    const seed = isNightly
-      ? await seedThatShows(bug, SEEDS_MAX, 1)
-      : await seedThatShows(bug, 6, 0.1);
-    if (isNightly) process.stdout.write(`| \`${bug}\` | ${JUDGES[bug]} | ${seed ?? "never"} |\n`);
-    expect(seed).toBeDefined();
-  });
+  test.each(isNightly ? Object.keys(CHECKER_BY_BUG) : QUICK_BUGS)(
+    "%s is caught by its checker",
+    async (bug) => {
+      const seed = isNightly
+        ? await findExposingSeed(bug, SEEDS_MAX, 1)
+        : await findExposingSeed(bug, 6, 0.1);
+      if (isNightly)
+        process.stdout.write(`| \`${bug}\` | ${CHECKER_BY_BUG[bug]} | ${seed ?? "never"} |\n`);
+      expect(seed).toBeDefined();
+    },
+  );
 });

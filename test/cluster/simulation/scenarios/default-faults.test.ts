@@ -6,7 +6,7 @@ import { Random } from "../../../../workloads/random.ts";
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 
 /** Returns the pairs of nodes that are disconnected during the fault, and after it has ended. */
-async function cutsOf(fault: SimulatedFault): Promise<{ during: string[]; after: string[] }> {
+async function findCutLinks(fault: SimulatedFault): Promise<{ during: string[]; after: string[] }> {
   const boot = () => ({ start: async () => {} });
   const world = new World({ random: new Random(1), nodes: NODES, faults: [fault], boot });
   const isCut = (a: string, b: string): boolean => {
@@ -24,45 +24,45 @@ async function cutsOf(fault: SimulatedFault): Promise<{ during: string[]; after:
   return { during, after: cuts() };
 }
 
-const SPELL = { atMs: 100, forMs: 100 };
+const FAULT_PERIOD = { atMs: 100, forMs: 100 };
 
 test.each<[string, SimulatedFault, string[]]>([
   [
     "a bridge node reaches both sides of a partition",
-    { kind: "partition", ...SPELL, group: ["n1", "n2"], bridge: "n5" },
+    { kind: "partition", ...FAULT_PERIOD, group: ["n1", "n2"], bridge: "n5" },
     ["n1-n3", "n1-n4", "n2-n3", "n2-n4"],
   ],
   [
     "in a ring partition each node reaches only its neighbours",
-    { kind: "ring", ...SPELL, order: ["n1", "n2", "n3", "n4", "n5"], reach: 1 },
+    { kind: "ring", ...FAULT_PERIOD, order: ["n1", "n2", "n3", "n4", "n5"], reach: 1 },
     ["n1-n3", "n1-n4", "n2-n4", "n2-n5", "n3-n5"],
   ],
   [
     "a clogged node is cut off from all other nodes",
-    { kind: "clog-node", ...SPELL, node: "n2" },
+    { kind: "clog-node", ...FAULT_PERIOD, node: "n2" },
     ["n1-n2", "n2-n3", "n2-n4", "n2-n5"],
   ],
 ])("%s", async (_name, fault, cuts) => {
-  expect(await cutsOf(fault)).toEqual({ during: cuts, after: [] });
+  expect(await findCutLinks(fault)).toEqual({ during: cuts, after: [] });
 });
 
 test("a full disk rejects writes that do not fit, until the fault ends", async () => {
-  const told: string[] = [];
+  const outcomes: string[] = [];
   const world = new World({
     random: new Random(1),
     nodes: ["n1"],
-    faults: [{ kind: "full-disk", ...SPELL, node: "n1", freeBytes: 10 }],
+    faults: [{ kind: "full-disk", ...FAULT_PERIOD, node: "n1", freeBytes: 10 }],
     boot: ({ files, timers }) => ({
       async start() {
         const file = files.openSync("/log", "create");
-        let at = 0;
+        let offset = 0;
         const write = (bytes: number): void => {
           try {
-            file.writeSync(new Uint8Array(bytes), 0, bytes, at);
-            at += bytes;
-            told.push(`${bytes} written`);
+            file.writeSync(new Uint8Array(bytes), 0, bytes, offset);
+            offset += bytes;
+            outcomes.push(`${bytes} written`);
           } catch (error) {
-            told.push((error as { code: string }).code);
+            outcomes.push((error as { code: string }).code);
           }
         };
         for (const [delayMs, bytes] of [
@@ -77,26 +77,26 @@ test("a full disk rejects writes that do not fit, until the fault ends", async (
     }),
   });
   await world.run(300, 0);
-  expect(told).toEqual(["100 written", "8 written", "ENOSPC", "100 written"]);
+  expect(outcomes).toEqual(["100 written", "8 written", "ENOSPC", "100 written"]);
   expect(world.counts.byKind()).toEqual({ "full-disk": 1 });
 });
 
 test("noise datagrams are delivered, and counted only if the node is listening", async () => {
-  let heard = 0;
+  let received = 0;
   const world = new World({
     random: new Random(1),
     nodes: ["n1", "n2"],
     faults: [
-      { kind: "noise", ...SPELL, node: "n1", datagrams: 7 },
-      { kind: "noise", ...SPELL, node: "n2", datagrams: 7 },
+      { kind: "noise", ...FAULT_PERIOD, node: "n1", datagrams: 7 },
+      { kind: "noise", ...FAULT_PERIOD, node: "n2", datagrams: 7 },
     ],
     boot: ({ nodeId, network }) => ({
       async start() {
-        if (nodeId === "n1") network.onDatagram(() => heard++);
+        if (nodeId === "n1") network.onDatagram(() => received++);
       },
     }),
   });
   await world.run(300, 0);
-  expect(heard).toBe(7);
+  expect(received).toBe(7);
   expect(world.counts.byKind()).toEqual({ noise: 7 });
 });

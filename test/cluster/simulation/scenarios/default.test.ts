@@ -13,17 +13,20 @@ import {
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-const SHORT = 0.1;
+const SHORT_MINUTES = 0.1;
 
 function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
-  return runScenario(defaultScenario, { seeds: [7], minutes: SHORT, ...options });
+  return runScenario(defaultScenario, { seeds: [7], minutes: SHORT_MINUTES, ...options });
 }
 
 /**
  * Probe marks that no scenario reaches: a simulated node starts instantly, and its disk always has
  * space for a few hints.
  */
-const UNREACHED = ["a client came before the node was open", "hints could not be written again"];
+const UNREACHED_MARKS = [
+  "a client came before the node was open",
+  "hints could not be written again",
+];
 
 describe("the default scenario", () => {
   test("gives the same digest for one seed, and a different one for another", async () => {
@@ -53,7 +56,7 @@ describe("the default scenario", () => {
       const { shape, nodes, faults } = drawPlan(
         defaultScenario,
         new Random(seed),
-        SHORT,
+        SHORT_MINUTES,
       ) as never as {
         shape: Parameters<typeof guaranteesRegularReads>[0];
         nodes: { engine: string }[];
@@ -98,7 +101,11 @@ describe("the default scenario", () => {
         found.add(site === "buggify" ? `buggify ${name}` : name!);
       }
     }
-    const listed = new Set([...defaultScenario.marks!, ...hintsScenario.marks!, ...UNREACHED]);
+    const listed = new Set([
+      ...defaultScenario.marks!,
+      ...hintsScenario.marks!,
+      ...UNREACHED_MARKS,
+    ]);
     expect([...found].sort()).toEqual([...listed].sort());
   });
 
@@ -107,11 +114,13 @@ describe("the default scenario", () => {
   test("shrinks a failing plan to a smaller one that fails the same checker", async () => {
     const planted = { seeds: [1], planted: "read-one-less" };
     const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
-    const { plan, kept, checker } = violations.find((it) => it.checker === "answers")!;
+    const { plan, kept, checker } = violations.find(
+      (violation) => violation.checker === "answers",
+    )!;
     const smaller = selectPlanSubset(plan, kept!);
     expect(smaller.operations.length).toBeLessThan(plan.operations.length / 10);
     const again = await run({ ...planted, kept: kept! });
-    expect(again.violations.map((it) => it.checker)).toContain(checker);
+    expect(again.violations.map((violation) => violation.checker)).toContain(checker);
   });
 
   test("passes 200 one-minute seeds, which reach every fault kind and mark", async () => {
@@ -129,7 +138,7 @@ describe("the default scenario", () => {
     for (const [kind, count] of Object.entries(faultsByKind)) {
       expect(count, kind).toBeGreaterThanOrEqual(200);
     }
-    const never = Object.entries(marks).filter(([, count]) => count === 0);
-    expect(never).toEqual([]);
+    const unreached = Object.entries(marks).filter(([, count]) => count === 0);
+    expect(unreached).toEqual([]);
   });
 });

@@ -8,10 +8,10 @@ import { dropFullDisksAtStartup } from "../../../../cluster/simulation/world/nem
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
-const SHORT = 0.1;
+const SHORT_MINUTES = 0.1;
 
 /** For each bug, a seed in which it loses acknowledged writes within a 15-second run. */
-const FOUND: Readonly<Record<string, number>> = {
+const SEED_BY_BUG: Readonly<Record<string, number>> = {
   "give-back-unasked": 23,
   "old-members-keep-all": 29,
   "reap-after-time": 4,
@@ -22,7 +22,9 @@ const FOUND: Readonly<Record<string, number>> = {
 };
 
 test("no deleted key is resurrected, and no tombstone remains after an idle period", async () => {
-  const options = isNightly ? { seeds: upTo(200), minutes: 0.3 } : { seeds: [7], minutes: SHORT };
+  const options = isNightly
+    ? { seeds: upTo(200), minutes: 0.3 }
+    : { seeds: [7], minutes: SHORT_MINUTES };
   const { violations, measures } = await runScenario(deletes, options);
   expect(violations).toEqual([]);
   expect(measures.counts?.keysForgotten).toBeGreaterThan(0);
@@ -40,11 +42,15 @@ test("a full-disk fault never overlaps with the startup of its node", () => {
 
 test("a bug that removes a new write along with the tombstone is caught", async () => {
   const planted = "reap-whatever-is-there";
-  const { violations } = await runScenario(deletes, { seeds: [7], minutes: SHORT, planted });
+  const { violations } = await runScenario(deletes, {
+    seeds: [7],
+    minutes: SHORT_MINUTES,
+    planted,
+  });
   expect(violations.map(({ checker }) => checker)).toContain("lost-writes");
 });
 
-test.runIf(isNightly).each(Object.entries(FOUND))(
+test.runIf(isNightly).each(Object.entries(SEED_BY_BUG))(
   "nightly: the planted bug %s is caught",
   async (planted, seed) => {
     const { violations } = await runScenario(deletes, { seeds: [seed], minutes: 0.25, planted });

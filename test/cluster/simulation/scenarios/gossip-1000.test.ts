@@ -10,41 +10,41 @@ import { gossip1000 } from "../../../../cluster/simulation/scenarios/gossip-1000
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario } from "../run-scenario.ts";
 
-const CROWD = { members: 100, deaths: 10, detector: "swim", planted: undefined } as const;
+const CLUSTER = { members: 100, deaths: 10, detector: "swim", planted: undefined } as const;
 
 describe("a cluster of 100 members", () => {
   test("with SWIM detects joins, metadata changes and deaths within the bounds", async () => {
-    const it = await measureGossip({ ...CROWD, random: new Random(5), afterMs: 30_000 });
-    expect(it.joinMs).toBeLessThan(2000);
-    expect(it.metaMs).toBeLessThan(2000);
-    expect(it.firstSuspectMs).toBeLessThan(4000);
-    expect(it.allDeadMaxMs).toBeLessThan(20_000);
-    expect(it.falseDeaths).toBe(0);
-    expect(it.idleMessages).toBeGreaterThan(1.9);
-    expect(it.idleMessages).toBeLessThan(2.5);
+    const result = await measureGossip({ ...CLUSTER, random: new Random(5), afterMs: 30_000 });
+    expect(result.joinMs).toBeLessThan(2000);
+    expect(result.metaMs).toBeLessThan(2000);
+    expect(result.firstSuspectMs).toBeLessThan(4000);
+    expect(result.allDeadMaxMs).toBeLessThan(20_000);
+    expect(result.falseDeaths).toBe(0);
+    expect(result.idleMessages).toBeGreaterThan(1.9);
+    expect(result.idleMessages).toBeLessThan(2.5);
   });
 
   test.runIf(isNightly)("nightly: with phi accrual is slower and costlier", async () => {
     const random = new Random(5);
-    const it = await measureGossip({ ...CROWD, random, detector: "phi", afterMs: 60_000 });
-    expect(it.joinMs).toBeLessThan(2000);
-    expect(it.allDeadMaxMs).toBeGreaterThan(18_000);
-    expect(it.allDeadMaxMs).toBeLessThan(37_000);
-    expect(it.falseDeaths).toBe(0);
-    expect(it.idleBytes).toBeGreaterThan(500);
+    const result = await measureGossip({ ...CLUSTER, random, detector: "phi", afterMs: 60_000 });
+    expect(result.joinMs).toBeLessThan(2000);
+    expect(result.allDeadMaxMs).toBeGreaterThan(18_000);
+    expect(result.allDeadMaxMs).toBeLessThan(37_000);
+    expect(result.falseDeaths).toBe(0);
+    expect(result.idleBytes).toBeGreaterThan(500);
   });
 
   test("that all start at once discover each other quickly", async () => {
-    const it = await measureColdStart({ ...CROWD, random: new Random(5) });
-    expect(it.mostMs).toBeLessThan(10_000);
-    expect(it.allMs).toBeLessThan(90_000);
+    const result = await measureColdStart({ ...CLUSTER, random: new Random(5) });
+    expect(result.mostMs).toBeLessThan(10_000);
+    expect(result.allMs).toBeLessThan(90_000);
   });
 
   test("spreads updates slowly if a bug gossips each of them only once", async () => {
     const planted = "rumours-once";
     const random = new Random(5);
-    const it = await measureGossip({ ...CROWD, random, planted, afterMs: 1000 });
-    expect(it.metaMs).toBeGreaterThan(5000);
+    const result = await measureGossip({ ...CLUSTER, random, planted, afterMs: 1000 });
+    expect(result.metaMs).toBeGreaterThan(5000);
   });
 });
 

@@ -10,7 +10,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 /**
  * For each bug, the first short seed that exposes it, and a checker that catches it in that seed.
  */
-const FOUND: Readonly<Record<string, readonly [seed: number, checker: string]>> = {
+const KNOWN_SEEDS: Readonly<Record<string, readonly [seed: number, checker: string]>> = {
   "copy-given-up-early": [1, "hints"],
   "hint-expired-alone": [30, "copies"],
   "hint-refusal-is-done": [50, "copies"],
@@ -20,12 +20,12 @@ const FOUND: Readonly<Record<string, readonly [seed: number, checker: string]>> 
   "hints-unbounded": [10, "hint-bounds"],
   "no-hints": [1, "copies"],
 };
-const BY_DAY = ["hint-expired-alone", "hint-removed-early", "hints-forgotten"];
-const SHORT = 0.1;
+const QUICK_BUGS = ["hint-expired-alone", "hint-removed-early", "hints-forgotten"];
+const SHORT_MINUTES = 0.1;
 
 test("every stored hint is delivered, expired or superseded, and no write is lost", async () => {
   const seeds = upTo(isNightly ? 200 : 2);
-  const minutes = isNightly ? 1 : SHORT;
+  const minutes = isNightly ? 1 : SHORT_MINUTES;
   const { violations, measures, marks } = await runScenario(hintsScenario, { seeds, minutes });
   expect(violations).toEqual([]);
   const { stored, delivered, expired, superseded, pending } = measures.counts as Counts;
@@ -41,7 +41,7 @@ test("messages sent during the faults arrive before the audit, even from slow no
   let slow = 0;
   for (const seed of upTo(60)) {
     const { faults } = drawPlan(hintsScenario, new Random(seed), 1);
-    const isReordered = faults.some((it) => it.kind === "flaky" && it.reorderPercent > 0);
+    const isReordered = faults.some((fault) => fault.kind === "flaky" && fault.reorderPercent > 0);
     for (const fault of faults) {
       if (fault.kind !== "slow-node") continue;
       slow++;
@@ -57,12 +57,12 @@ type Counts = Readonly<Record<string, number>>;
 describe("planted bugs", () => {
   test("all have a known seed", () => {
     const names = hintsScenario.bugs.map(({ name }) => name);
-    expect(Object.keys(FOUND).sort()).toEqual([...names].sort());
+    expect(Object.keys(KNOWN_SEEDS).sort()).toEqual([...names].sort());
   });
 
-  test.each(isNightly ? Object.keys(FOUND) : BY_DAY)("%s is caught", async (planted) => {
-    const [seed, checker] = FOUND[planted]!;
-    const options = { seeds: [seed], minutes: SHORT, planted };
+  test.each(isNightly ? Object.keys(KNOWN_SEEDS) : QUICK_BUGS)("%s is caught", async (planted) => {
+    const [seed, checker] = KNOWN_SEEDS[planted]!;
+    const options = { seeds: [seed], minutes: SHORT_MINUTES, planted };
     const { violations } = await runScenario(hintsScenario, options);
     expect(violations.map((violation) => violation.checker)).toContain(checker);
   });

@@ -11,8 +11,8 @@ test("every key stays linearizable, and every ring change finishes", async () =>
   expect(violations).toEqual([]);
   expect(marks["a change of the ring came to its end"]).toBe(2 * seeds.length);
   for (const mark of linearizableScale.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
-  const orders = measures.counts!.linearizable as Record<string, number>;
-  expect(orders).toMatchObject({ linearizable: orders.histories, unknown: 0 });
+  const results = measures.counts!.linearizable as Record<string, number>;
+  expect(results).toMatchObject({ linearizable: results.histories, unknown: 0 });
 });
 
 // Each bug, with the first seed known to expose it. Outside the nightly run, the search starts

@@ -27,10 +27,10 @@ const BUGS = [
  * Seeds in which registers deliberately evict clients, so that availability during the partition is
  * not checked.
  */
-const FORGETFUL: ReadonlySet<number> = new Set([2]);
+const EVICTING_SEEDS: ReadonlySet<number> = new Set([2]);
 
 /** Returns the partition that cuts off a data centre in the plan of a seed, if there is one. */
-function cutOf(seed: number): PartitionFault | undefined {
+function findDcPartition(seed: number): PartitionFault | undefined {
   const { faults, shape } = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
   return faults.find((fault): fault is PartitionFault => {
     if (fault.kind !== "partition" || fault.forMs !== 3000) return false;
@@ -51,18 +51,18 @@ describe("the scenario of a linearizable keyspace", () => {
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = linearizable.computeMetrics!(measures.counts!);
+    const metrics = linearizable.computeMetrics!(measures.counts!);
     const {
-      linearizable: orders,
+      linearizable: results,
       asked,
       retried,
-    } = figures as unknown as {
+    } = metrics as unknown as {
       linearizable: Record<string, number>;
       asked: Record<string, { asked: number; availability: number }>;
       retried: number;
     };
-    expect(orders).toMatchObject({
-      linearizable: orders.histories,
+    expect(results).toMatchObject({
+      linearizable: results.histories,
       notLinearizable: 0,
       unknown: 0,
     });
@@ -89,24 +89,31 @@ describe("the scenario of a linearizable keyspace", () => {
   );
 
   test("stays available with one data centre cut off, but not with all of them", async () => {
-    const seed = upTo(60).find((it) => cutOf(it) !== undefined && !FORGETFUL.has(it))!;
+    const seed = upTo(60).find(
+      (candidate) => findDcPartition(candidate) !== undefined && !EVICTING_SEEDS.has(candidate),
+    )!;
     const plan = drawPlan(linearizable, new Random(seed), 0.2) as ClusterPlan;
-    const judged = async (faults: readonly SimulatedFault[]) => {
+    const checkAvailability = async (faults: readonly SimulatedFault[]) => {
       const random = new Random(seed).split("run");
       const { verdicts } = await linearizable.run({ ...plan, faults }, random, undefined);
-      const { operations, violations } = verdicts.find((it) => it.checker === "availability")!;
+      const { operations, violations } = verdicts.find(
+        (candidate) => candidate.checker === "availability",
+      )!;
       return { hasRequests: operations > 0, violations: violations.length };
     };
-    const cut = cutOf(seed)!;
-    expect(await judged(plan.faults)).toEqual({ hasRequests: true, violations: 0 });
+    const cut = findDcPartition(seed)!;
+    expect(await checkAvailability(plan.faults)).toEqual({ hasRequests: true, violations: 0 });
     const others = plan.shape.ringNodes.filter(({ id }) => !cut.group.includes(id));
     const group = others.filter(({ dc }) => dc === others[0]!.dc).map(({ id }) => id);
     // These partitions last longer than the client timeout.
     const longer = { ...cut, atMs: cut.atMs - 1, forMs: 4900 };
     const all = [...plan.faults, longer, { ...longer, group }];
-    expect(await judged(all)).toEqual({ hasRequests: true, violations: 1 });
+    expect(await checkAvailability(all)).toEqual({ hasRequests: true, violations: 1 });
     // Without the partition there is nothing to check.
-    const none = plan.faults.filter((fault) => fault.atMs !== cut.atMs);
-    expect(await judged(none)).toEqual({ hasRequests: false, violations: 0 });
+    const withoutPartition = plan.faults.filter((fault) => fault.atMs !== cut.atMs);
+    expect(await checkAvailability(withoutPartition)).toEqual({
+      hasRequests: false,
+      violations: 0,
+    });
   });
 });

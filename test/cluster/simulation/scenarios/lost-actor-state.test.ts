@@ -53,19 +53,21 @@ describe("the scenario of lost actor state", () => {
   ])("catches the planted bug %s with the %s checker in every seed", async (planted, checker) => {
     const all = upTo(isNightly ? 4 : 2);
     const { violations } = await run({ seeds: all, planted });
-    const seeds = violations.filter((it) => it.checker === checker).map(({ seed }) => seed);
+    const seeds = violations
+      .filter((violation) => violation.checker === checker)
+      .map(({ seed }) => seed);
     expect(seeds).toEqual(all);
   });
 
   test("stores a retried write as one version, unless its request ID changes", async () => {
     const options = { seeds: upTo(isNightly ? 3 : 2) };
-    const siblings = async (planted?: string): Promise<number> => {
-      const most: number[] = [];
+    const countDuplicateSiblings = async (planted?: string): Promise<number> => {
+      const duplicates: number[] = [];
       await run({
         ...options,
         ...(planted === undefined ? {} : { planted }),
         onSeed: (_seed, { history }) => {
-          most.push(
+          duplicates.push(
             ...history.map((event) => {
               const values = event.siblings ?? [];
               return values.length - new Set(values).size;
@@ -73,18 +75,18 @@ describe("the scenario of lost actor state", () => {
           );
         },
       });
-      return Math.max(...most);
+      return Math.max(...duplicates);
     };
-    expect(await siblings()).toBe(0);
-    expect(await siblings("fresh-request-id")).toBeGreaterThan(0);
+    expect(await countDuplicateSiblings()).toBe(0);
+    expect(await countDuplicateSiblings("fresh-request-id")).toBeGreaterThan(0);
   });
 
   test("exposes the bug with just one lost disk and three scripted writes", async () => {
     const plan = lostActorState.draw(new Random(1).split("plan"), 12_000);
-    const story = plan.operations.flatMap(({ key }, i) => (key === "forgotten" ? [i] : []));
-    const isOfStory = ({ atMs }: { atMs: number }) => atMs >= 3900 && atMs < 5000;
-    const faults = plan.faults.flatMap((fault, i) => (isOfStory(fault) ? [i] : []));
-    const kept = { faults, operations: story };
+    const scripted = plan.operations.flatMap(({ key }, i) => (key === "forgotten" ? [i] : []));
+    const isScripted = ({ atMs }: { atMs: number }) => atMs >= 3900 && atMs < 5000;
+    const faults = plan.faults.flatMap((fault, i) => (isScripted(fault) ? [i] : []));
+    const kept = { faults, operations: scripted };
     const planted = await run({ planted: "no-epochs", kept });
     expect(planted.violations[0]?.message).toContain('the acknowledged put "s0:');
     expect((await run({ kept })).violations).toEqual([]);

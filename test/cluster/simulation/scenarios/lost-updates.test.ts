@@ -21,9 +21,9 @@ describe("the scenario of lost updates", () => {
       minutes: isNightly ? 1 : 0.15,
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
-    const figures = lostUpdates.computeMetrics!(measures.counts!);
-    expect(figures).toMatchObject({ dvv: { lostUpdates: 0, lostUpdateFraction: 0 } });
-    const { lww, dvv } = figures as Record<string, Record<string, number>>;
+    const metrics = lostUpdates.computeMetrics!(measures.counts!);
+    expect(metrics).toMatchObject({ dvv: { lostUpdates: 0, lostUpdateFraction: 0 } });
+    const { lww, dvv } = metrics as Record<string, Record<string, number>>;
     expect(dvv!.acknowledgedWrites).toBeGreaterThan(200);
     expect(lww!.lostUpdates).toBeGreaterThan(20);
     expect(lww!.lostUpdateFraction).toBe(lww!.lostUpdates! / lww!.acknowledgedWrites!);
@@ -36,6 +36,6 @@ describe("the scenario of lost updates", () => {
 
   test.each(BUGS)("catches the bug %s with the %s checker", async (planted, checker) => {
     const { violations } = await run({ seeds: [1], minutes: 0.3, planted });
-    expect(violations.map((it) => it.checker)).toContain(checker);
+    expect(violations.map((violation) => violation.checker)).toContain(checker);
   });
 });

@@ -11,7 +11,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 const SEEDS_MAX = 200;
 
 /** For each bug, the checker that catches it. */
-const JUDGES: Readonly<Record<string, string>> = {
+const CHECKER_BY_BUG: Readonly<Record<string, string>> = {
   "dead-forgotten": "accuracy",
   "dead-wins": "incarnations",
   "foreign-taken": "strangers",
@@ -26,17 +26,17 @@ const JUDGES: Readonly<Record<string, string>> = {
 };
 
 /** Bugs that are caught within the first few seeds. */
-const QUICK = ["incarnation-anew", "no-refutation", "suspicion-stays"];
+const QUICK_BUGS = ["incarnation-anew", "no-refutation", "suspicion-stays"];
 
-async function seedThatShows(bug: string): Promise<number | undefined> {
+async function findExposingSeed(bug: string): Promise<number | undefined> {
   let found: number | undefined;
   await runScenario(membershipScenario, {
     seeds: upTo(SEEDS_MAX),
     minutes: 1,
     planted: bug,
     onSeed: (seed, { verdicts }) => {
-      const judge = verdicts.find(({ checker }) => checker === JUDGES[bug]);
-      if (judge !== undefined && judge.violations.length > 0) found = seed;
+      const verdict = verdicts.find(({ checker }) => checker === CHECKER_BY_BUG[bug]);
+      if (verdict !== undefined && verdict.violations.length > 0) found = seed;
     },
     isInterrupted: () => found !== undefined,
   });
@@ -62,16 +62,16 @@ describe("the membership scenario", () => {
     if (isNightly) kinds.push("clog", "clock-jump", "duplicate", "noise", "one-way", "reorder");
     expect(Object.keys(faultsByKind)).toEqual(expect.arrayContaining(kinds));
     // Every scripted death was detected by all members.
-    for (const it of Object.values(measures.counts as Record<string, Record<string, number>>)) {
-      expect(it.found).toBe(it.deaths);
+    for (const counts of Object.values(measures.counts as Record<string, Record<string, number>>)) {
+      expect(counts.found).toBe(counts.deaths);
     }
     // On average some member probes a dead one after 1.6 intervals (SWIM, section 3.1) of at most
     // one second each. The checkers above use the worst-case bounds.
-    const figures = membershipScenario.computeMetrics!(measures.counts!) as Readonly<
+    const metrics = membershipScenario.computeMetrics!(measures.counts!) as Readonly<
       Record<string, { readonly firstSuspectMs: number }>
     >;
-    expect(figures.swim!.firstSuspectMs).toBeLessThan(4000);
-    if (isNightly) console.info(figures);
+    expect(metrics.swim!.firstSuspectMs).toBeLessThan(4000);
+    if (isNightly) console.info(metrics);
   });
 
   test("draws all cluster sizes, seed counts, detectors and kinds of foreign node", () => {
@@ -88,12 +88,15 @@ describe("the membership scenario", () => {
   });
 
   test("has a checker for every planted bug", () => {
-    expect(Object.keys(JUDGES)).toEqual(membershipScenario.bugs.map(({ name }) => name));
+    expect(Object.keys(CHECKER_BY_BUG)).toEqual(membershipScenario.bugs.map(({ name }) => name));
   });
 
-  test.each(isNightly ? Object.keys(JUDGES) : QUICK)("catches the bug %s", async (bug) => {
-    const seed = await seedThatShows(bug);
-    expect(seed, `${bug} by ${JUDGES[bug]} within ${SEEDS_MAX} seeds`).toBeGreaterThan(0);
-    if (isNightly) console.info(`${bug}: ${JUDGES[bug]}, seed ${seed}`);
-  });
+  test.each(isNightly ? Object.keys(CHECKER_BY_BUG) : QUICK_BUGS)(
+    "catches the bug %s",
+    async (bug) => {
+      const seed = await findExposingSeed(bug);
+      expect(seed, `${bug} by ${CHECKER_BY_BUG[bug]} within ${SEEDS_MAX} seeds`).toBeGreaterThan(0);
+      if (isNightly) console.info(`${bug}: ${CHECKER_BY_BUG[bug]}, seed ${seed}`);
+    },
+  );
 });

@@ -7,13 +7,13 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 describe("the scenario of plain quorums", () => {
   test("has regular semantics in every seed, but one key is not linearizable", async () => {
-    const stories: HistoryEvent[][] = [];
+    const histories: HistoryEvent[][] = [];
     const seeds = upTo(isNightly ? 200 : 3);
     const { violations, measures, checked } = await runScenario(plainQuorum, {
       seeds,
       minutes: isNightly ? 1 : 0.1,
       onSeed: (_seed, { history }) => {
-        stories.push(history.filter(({ key }) => key === "half-written"));
+        histories.push(history.filter(({ key }) => key === "half-written"));
       },
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
@@ -24,12 +24,14 @@ describe("the scenario of plain quorums", () => {
     >;
     expect(linearizable!.notLinearizable).toBeGreaterThanOrEqual(seeds.length);
     expect(linearizable!.linearizable).toBeGreaterThan(2 * seeds.length);
-    for (const [i, story] of stories.entries()) {
-      const told = `seed ${seeds[i]}`;
-      const { linearizable: isOne } = checkLinearizability(story, { model: "register" });
-      expect(isOne, told).toBe(false);
-      expect(checkRegular(story, { values: "one" }).violations, told).toEqual([]);
-      const read = story.filter(({ f, type }) => f === "get" && type === "ok");
+    for (const [i, keyHistory] of histories.entries()) {
+      const label = `seed ${seeds[i]}`;
+      const { linearizable: isLinearizable } = checkLinearizability(keyHistory, {
+        model: "register",
+      });
+      expect(isLinearizable, label).toBe(false);
+      expect(checkRegular(keyHistory, { values: "one" }).violations, label).toEqual([]);
+      const read = keyHistory.filter(({ f, type }) => f === "get" && type === "ok");
       expect(read.slice(0, 3).map(({ value }) => value)).toEqual(["s4:1", "s4:2", "s4:1"]);
     }
   });

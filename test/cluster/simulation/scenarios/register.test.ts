@@ -49,8 +49,10 @@ describe("the register scenario", () => {
       minutes: isNightly ? 0.5 : 0.3,
       planted: name,
       onSeed: (_seed, { verdicts }) => {
-        const judge = name === "silent-read" ? "liveness" : "linearizability";
-        isCaught = verdicts.some((it) => it.checker === judge && it.violations.length > 0);
+        const checker = name === "silent-read" ? "liveness" : "linearizability";
+        isCaught = verdicts.some(
+          (verdict) => verdict.checker === checker && verdict.violations.length > 0,
+        );
       },
       isInterrupted: () => isCaught,
     });

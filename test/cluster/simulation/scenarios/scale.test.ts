@@ -29,14 +29,14 @@ test("with lww, no clock jumps far enough for replicas to reject its writes", ()
   for (const seed of upTo(40)) {
     const { shape, faults } = drawPlan(scaleOut, new Random(seed), 1) as ClusterPlan;
     if (shape.keyspace.conflicts !== "lww") continue;
-    const offMs = new Map<string, number>();
+    const skewMsByNode = new Map<string, number>();
     for (const fault of faults) {
       if (fault.kind !== "clock-jump") continue;
       jumps++;
-      const off = (offMs.get(fault.node) ?? 0) + fault.byMs;
-      offMs.set(fault.node, off);
+      const skewMs = (skewMsByNode.get(fault.node) ?? 0) + fault.byMs;
+      skewMsByNode.set(fault.node, skewMs);
       // Replicas accept a skew of 10 s between two clocks, and clocks start up to 500 ms apart.
-      expect(Math.abs(off), `seed ${seed}`).toBeLessThan(4500);
+      expect(Math.abs(skewMs), `seed ${seed}`).toBeLessThan(4500);
     }
   }
   expect(jumps).toBeGreaterThan(0);
@@ -51,11 +51,14 @@ const BUGS = [
   ["transfer-not-resumed", "changes", 1],
 ] as const;
 
-test.runIf(isNightly).each(BUGS)("nightly: %s is caught", async (planted, judge, first) => {
-  for (let seed = first; seed < 500; seed++) {
-    const options = { seeds: [seed], minutes: 0.2, planted };
-    const { violations } = await runScenario(scaleOut, options);
-    if (violations.some(({ checker }) => checker === judge)) return;
-  }
-  expect.fail("no seed exposes the bug");
-});
+test.runIf(isNightly).each(BUGS)(
+  "nightly: %s is caught",
+  async (planted, expectedChecker, first) => {
+    for (let seed = first; seed < 500; seed++) {
+      const options = { seeds: [seed], minutes: 0.2, planted };
+      const { violations } = await runScenario(scaleOut, options);
+      if (violations.some(({ checker }) => checker === expectedChecker)) return;
+    }
+    expect.fail("no seed exposes the bug");
+  },
+);

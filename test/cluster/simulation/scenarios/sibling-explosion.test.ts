@@ -4,7 +4,7 @@ import { siblingExplosion } from "../../../../cluster/simulation/scenarios/sibli
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 /** Returns the numbers put in the dvv run, and checks that the expected client put each one. */
-function numbersPut(history: readonly HistoryEvent[]): number[] {
+function listPutNumbers(history: readonly HistoryEvent[]): number[] {
   const numbers: number[] = [];
   for (const { type, key, value, session } of history) {
     if (type !== "invoke" || key !== "dvv/set" || typeof value !== "string") continue;
@@ -23,17 +23,17 @@ describe("the scenario of sibling explosion", () => {
       seeds,
       minutes: 1,
       onSeed: (seed, { history }) => {
-        if (seed === 1) numbers.push(...numbersPut(history));
+        if (seed === 1) numbers.push(...listPutNumbers(history));
       },
     });
     expect(violations).toEqual([]);
-    const figures = siblingExplosion.computeMetrics!(measures.counts!);
-    expect(figures).toMatchObject({
+    const metrics = siblingExplosion.computeMetrics!(measures.counts!);
+    expect(metrics).toMatchObject({
       dvv: { puts: 99, siblings: 2, numbers: 99 },
       "vector-clock": { puts: 99, siblings: 99, numbers: 99 },
       lww: { puts: 99, siblings: 1 },
     });
-    const { lww } = figures as Record<string, Record<string, number>>;
+    const { lww } = metrics as Record<string, Record<string, number>>;
     expect(lww!.numbers).toBeLessThan(99);
     const again = await runScenario(siblingExplosion, { seeds, minutes: 1 });
     expect(again.digest).toBe(digest);

@@ -12,10 +12,10 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
   "$name",
   (scenario) => {
     test("loses no acknowledged write, and every store is rebuilt", async () => {
-      const drawn = isNightly
+      const options = isNightly
         ? { seeds: upTo(200), minutes: 0.25 }
         : { seeds: [11], minutes: 0.15 };
-      const { violations, measures } = await runScenario(scenario, drawn);
+      const { violations, measures } = await runScenario(scenario, options);
       expect(violations).toEqual([]);
       const { losses, rebuilds, keysTaken, keysSalvaged } = measures.counts!;
       expect(losses).toBeGreaterThan(0);
@@ -27,7 +27,7 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
 );
 
 /** Each bug, with the first seed that exposes it. */
-const FOUND = [
+const BUGS = [
   { scenario: diskLoss, planted: "rebuilt-from-one", seed: 3 },
   { scenario: diskLoss, planted: "serves-while-rebuilding", seed: 3 },
   { scenario: diskLoss, planted: "no-epochs", seed: 3 },
@@ -37,7 +37,7 @@ const FOUND = [
 ];
 
 // Each run takes a second, so only the first bug is tested outside the nightly run.
-test.each(isNightly ? FOUND : FOUND.slice(0, 1))(
+test.each(isNightly ? BUGS : BUGS.slice(0, 1))(
   "the planted bug $planted is caught",
   async ({ scenario, planted, seed, by = "regular" }) => {
     const { violations } = await runScenario(scenario, { seeds: [seed], minutes: 0.25, planted });

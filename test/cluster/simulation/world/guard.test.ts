@@ -13,7 +13,7 @@ import {
 } from "../../../../cluster/simulation/world/guard.ts";
 
 /** Calls that are forbidden in a simulation, keyed by the name that appears in the error. */
-const STRAYS: Readonly<Record<string, () => unknown>> = {
+const FORBIDDEN_CALLS: Readonly<Record<string, () => unknown>> = {
   setInterval: () => setInterval(() => {}, 1),
   setImmediate: () => setImmediate(() => {}),
   "Date.now": () => Date.now(),
@@ -43,7 +43,7 @@ describe("the guard against non-deterministic calls in a simulation", () => {
     await expect(stray).rejects.toThrow(StrayCallError);
   });
 
-  test.each(Object.entries(STRAYS))(
+  test.each(Object.entries(FORBIDDEN_CALLS))(
     "rejects %s, even after an event-loop tick",
     async (name, call) => {
       await expect(runIsolated(async () => void call())).rejects.toThrow(`${name} was called`);

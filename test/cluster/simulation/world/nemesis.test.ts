@@ -32,11 +32,11 @@ describe("a fault schedule", () => {
   });
 
   test("uses every fault kind in some seed, but only a subset in others", () => {
-    const kindsOf = (seed: number): Set<string> => new Set(draw(seed).map(({ kind }) => kind));
+    const drawKinds = (seed: number): Set<string> => new Set(draw(seed).map(({ kind }) => kind));
     const all = new Set<string>();
     let smallest = KINDS.length;
     for (let seed = 0; seed < 30; seed++) {
-      const kinds = kindsOf(seed);
+      const kinds = drawKinds(seed);
       smallest = Math.min(smallest, kinds.size);
       for (const kind of kinds) all.add(kind);
     }
@@ -46,14 +46,14 @@ describe("a fault schedule", () => {
 
   test("takes down no more machines at a time than deadMax allows", () => {
     for (let seed = 0; seed < 50; seed++) {
-      const deaths = draw(seed).flatMap((fault) =>
+      const outages = draw(seed).flatMap((fault) =>
         ["kill", "kill-in-write", "power-loss", "disk-loss"].includes(fault.kind) &&
         "forMs" in fault
           ? [{ atMs: fault.atMs, untilMs: fault.atMs + fault.forMs }]
           : [],
       );
-      for (const { atMs } of deaths) {
-        const down = deaths.filter((it) => it.atMs <= atMs && it.untilMs >= atMs);
+      for (const { atMs } of outages) {
+        const down = outages.filter((it) => it.atMs <= atMs && it.untilMs >= atMs);
         expect(down.length, `seed ${seed}`).toBe(1);
       }
     }
@@ -61,8 +61,8 @@ describe("a fault schedule", () => {
 
   test("drops a full-disk fault that overlaps with the startup of its machine", () => {
     const full = { kind: "full-disk", atMs: 2000, forMs: 100, node: "n1", freeBytes: 0 } as const;
-    const isKept = (death: SimulatedFault): boolean =>
-      dropFullDisksAtStartup([death, full]).length === 2;
+    const isKept = (crash: SimulatedFault): boolean =>
+      dropFullDisksAtStartup([crash, full]).length === 2;
     const kill = { kind: "kill", atMs: 500, forMs: 400, node: "n1" } as const;
     expect(isKept(kill)).toBe(true);
     expect(isKept({ ...kill, node: "n2", atMs: 2000 })).toBe(true);

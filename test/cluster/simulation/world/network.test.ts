@@ -7,7 +7,7 @@ import { Random } from "../../../../workloads/random.ts";
 
 const DATAGRAMS = 2000;
 
-interface Seen {
+interface Deliveries {
   readonly numbers: number[];
   readonly timesUs: number[];
   readonly faults: Record<string, number>;
@@ -19,13 +19,14 @@ async function sendAll(
   state: Partial<LinkState>,
   slowness = 1,
   distance?: Distance,
-): Promise<Seen> {
+): Promise<Deliveries> {
   const random = new Random(seed);
   const counts = new FaultCounts();
   const scheduler = new Scheduler(random.split("ties"));
-  const ways = (from: string, to: string) => (`${from}${to}` === "ab" ? distance : undefined);
-  const network = new SimulatedNetwork(scheduler, random.split("network"), counts, ways);
-  const seen: Seen = { numbers: [], timesUs: [], faults: {} };
+  const getDistance = (from: string, to: string) =>
+    `${from}${to}` === "ab" ? distance : undefined;
+  const network = new SimulatedNetwork(scheduler, random.split("network"), counts, getDistance);
+  const seen: Deliveries = { numbers: [], timesUs: [], faults: {} };
   network.attach("b", (from, datagram) => {
     expect(from).toBe("a");
     seen.numbers.push(datagram[0]! + 256 * datagram[1]!);
@@ -58,22 +59,22 @@ describe("the simulated network", () => {
     const lost = await sendAll(2, { lossPercent: 10 });
     expect(lost.faults.loss).toBe(DATAGRAMS - lost.numbers.length);
     expect(lost.faults.loss! / DATAGRAMS).toBeCloseTo(0.1, 1);
-    const twice = await sendAll(3, { duplicatePercent: 20 });
-    expect(twice.faults.duplicate).toBe(twice.numbers.length - DATAGRAMS);
-    expect(twice.faults.duplicate! / DATAGRAMS).toBeCloseTo(0.2, 1);
+    const duplicated = await sendAll(3, { duplicatePercent: 20 });
+    expect(duplicated.faults.duplicate).toBe(duplicated.numbers.length - DATAGRAMS);
+    expect(duplicated.faults.duplicate! / DATAGRAMS).toBeCloseTo(0.2, 1);
   });
 
   test("adds the WAN delay between data centres, which a slow node does not multiply", async () => {
     const distance = { oneWayMs: 100, jitterMs: 20 };
-    const wayMs = async (slowness: number): Promise<number[]> => {
+    const measureDelaysMs = async (slowness: number): Promise<number[]> => {
       const { numbers, timesUs } = await sendAll(5, {}, slowness, distance);
       return numbers.map((number, i) => timesUs[i]! / 1000 - number).sort((a, b) => a - b);
     };
-    const delaysMs = await wayMs(1);
+    const delaysMs = await measureDelaysMs(1);
     expect(delaysMs[0]).toBeGreaterThan(100);
     expect(delaysMs[DATAGRAMS / 2]).toBeLessThan(106);
     expect(delaysMs.at(-1)).toBeLessThan(125);
-    expect((await wayMs(10))[DATAGRAMS / 2]).toBeLessThan(112);
+    expect((await measureDelaysMs(10))[DATAGRAMS / 2]).toBeLessThan(112);
   });
 
   test('never duplicates a datagram that is sent in "once" mode', async () => {
@@ -91,9 +92,9 @@ describe("the simulated network", () => {
   });
 
   test("a cut link drops datagrams, and counts them by kind of fault", async () => {
-    const parted = await sendAll(4, { partitions: 1 });
-    expect(parted.numbers).toEqual([]);
-    expect(parted.faults).toEqual({ partition: DATAGRAMS });
+    const partitioned = await sendAll(4, { partitions: 1 });
+    expect(partitioned.numbers).toEqual([]);
+    expect(partitioned.faults).toEqual({ partition: DATAGRAMS });
     expect((await sendAll(4, { oneWayCuts: 1 })).faults).toEqual({ "one-way": DATAGRAMS });
   });
 
@@ -110,8 +111,8 @@ describe("the simulated network", () => {
     const reordered = await sendAll(6, { reorderPercent: 50 });
     expect(reordered.faults.reorder!).toBeGreaterThan(DATAGRAMS / 10);
     const slow = await sendAll(6, {}, 20);
-    const last = (seen: Seen): number => seen.timesUs.at(-1)!;
-    expect(last(slow)).toBeGreaterThan(last(plain));
+    const getLastArrivalUs = (seen: Deliveries): number => seen.timesUs.at(-1)!;
+    expect(getLastArrivalUs(slow)).toBeGreaterThan(getLastArrivalUs(plain));
     expect(slow.faults["slow-node"]).toBe(DATAGRAMS);
   });
 

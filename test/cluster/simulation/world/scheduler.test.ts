@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { Scheduler } from "../../../../cluster/simulation/world/scheduler.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-function schedulerOf(seed: number): Scheduler {
+function createScheduler(seed: number): Scheduler {
   return new Scheduler(new Random(seed));
 }
 
@@ -14,7 +14,7 @@ describe("the virtual-time scheduler", () => {
         fc.array(fc.nat(1000), { maxLength: 3000 }),
         fc.nat(),
         async (delays, seed) => {
-          const scheduler = schedulerOf(seed);
+          const scheduler = createScheduler(seed);
           const seen: number[] = [];
           for (const delay of delays) {
             scheduler.schedule(delay, () => seen.push(scheduler.nowUs), "plain");
@@ -30,8 +30,8 @@ describe("the virtual-time scheduler", () => {
   });
 
   test("runs simultaneous events in an order that the seed determines", async () => {
-    const orderOf = async (seed: number): Promise<string> => {
-      const scheduler = schedulerOf(seed);
+    const recordOrder = async (seed: number): Promise<string> => {
+      const scheduler = createScheduler(seed);
       let order = "";
       for (const name of "abcdefgh") {
         scheduler.schedule(5, () => {
@@ -41,14 +41,14 @@ describe("the virtual-time scheduler", () => {
       await scheduler.run(5);
       return order;
     };
-    expect(await orderOf(1)).toBe(await orderOf(1));
+    expect(await recordOrder(1)).toBe(await recordOrder(1));
     const orders = new Set<string>();
-    for (let seed = 0; seed < 10; seed++) orders.add(await orderOf(seed));
+    for (let seed = 0; seed < 10; seed++) orders.add(await recordOrder(seed));
     expect(orders.size).toBeGreaterThan(8);
   });
 
   test("settles a promise chain of any length before the next event", async () => {
-    const scheduler = schedulerOf(1);
+    const scheduler = createScheduler(1);
     const seen: string[] = [];
     const work = async (): Promise<void> => {
       for (let i = 0; i < 1000; i++) await undefined;
@@ -61,7 +61,7 @@ describe("the virtual-time scheduler", () => {
   });
 
   test("skips a cancelled event, and its stale handle cannot cancel a later one", async () => {
-    const scheduler = schedulerOf(1);
+    const scheduler = createScheduler(1);
     const seen: string[] = [];
     const first = scheduler.schedule(1, () => seen.push("first"));
     scheduler.cancel(first);
@@ -74,7 +74,7 @@ describe("the virtual-time scheduler", () => {
   });
 
   test("honours the stop condition, and keeps the other events for the next run", async () => {
-    const scheduler = schedulerOf(1);
+    const scheduler = createScheduler(1);
     const seen: number[] = [];
     for (const delay of [1, 2, 3]) scheduler.schedule(delay, () => seen.push(delay));
     await scheduler.run(10, () => seen.length === 2);
@@ -84,6 +84,6 @@ describe("the virtual-time scheduler", () => {
   });
 
   test("rejects an event that is scheduled in the past", () => {
-    expect(() => schedulerOf(1).schedule(-1, () => {})).toThrow("I1");
+    expect(() => createScheduler(1).schedule(-1, () => {})).toThrow("I1");
   });
 });

@@ -4,12 +4,12 @@ import { World } from "../../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 const NODES = ["hashlog", "lsm", "memory"].map((engine) => ({ id: engine, engine }));
-const COMPACTED = "buggify a store is compacted";
+const FORCED_COMPACTION_MARK = "buggify a store is compacted";
 
 /**
  * Returns the probe marks of a run in which each store overwrites 100 keys with 600 KB in total.
  */
-async function marksOf(seed: number): Promise<Record<string, number>> {
+async function collectMarks(seed: number): Promise<Record<string, number>> {
   const modules = await loadEngines(NODES);
   const world = new World({
     random: new Random(seed),
@@ -37,8 +37,9 @@ describe("the stores of a simulation", () => {
   test("flush, merge, compact and snapshot on their own within seconds", async () => {
     const marks = new Set<string>();
     for (let seed = 1; seed <= 4; seed++) {
-      const passed = Object.keys(await marksOf(seed));
-      if (!passed.includes(COMPACTED)) for (const mark of passed) marks.add(mark);
+      const seedMarks = Object.keys(await collectMarks(seed));
+      if (!seedMarks.includes(FORCED_COMPACTION_MARK))
+        for (const mark of seedMarks) marks.add(mark);
     }
     expect([...marks]).toEqual(
       expect.arrayContaining(["hashlog merge", "lsm compaction", "lsm flush", "memory snapshot"]),

@@ -7,13 +7,13 @@ import { Random } from "../../../../workloads/random.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-function worldOf(boot: Boot, faults: readonly SimulatedFault[] = [], seed = 1): World {
+function createWorld(boot: Boot, faults: readonly SimulatedFault[] = [], seed = 1): World {
   return new World({ random: new Random(seed), nodes: NODES, faults, boot });
 }
 
 describe("a simulated world", () => {
   test("a process that uses a real timer fails the run", async () => {
-    const world = worldOf(() => ({
+    const world = createWorld(() => ({
       async start() {
         setTimeout(() => {}, 10);
       },
@@ -22,8 +22,8 @@ describe("a simulated world", () => {
   });
 
   test("an unhandled promise rejection is an error of the run", async () => {
-    const told = process.listenerCount("unhandledRejection");
-    const world = worldOf(({ timers }) => ({
+    const listenersBefore = process.listenerCount("unhandledRejection");
+    const world = createWorld(({ timers }) => ({
       async start() {
         timers.after(20, () => void Promise.reject(new Error("dropped")));
       },
@@ -33,23 +33,23 @@ describe("a simulated world", () => {
       checkProcessErrors(world).violations.map(({ message }) => message.split("\n")[0]),
     ).toEqual(NODES.map(() => "unknown node at 20 ms: Error: dropped"));
     expect(world.errors[0]!.message).toContain("world.test.ts");
-    expect(process.listenerCount("unhandledRejection")).toBe(told);
+    expect(process.listenerCount("unhandledRejection")).toBe(listenersBefore);
   });
 
   test("a fault injected with no delay starts at once, at any microsecond", async () => {
-    const world = worldOf(() => ({ async start() {} }));
+    const world = createWorld(() => ({ async start() {} }));
     const cut = { kind: "partition", group: ["n1"], atMs: 0, forMs: 1 } as const;
-    let begun = 0;
+    let injected = 0;
     // Guards against rounding: 1,001 µs is 1.001 ms, but 1.001 * 1000 is less than 1,001 in
     // floating point.
     for (let atUs = 1000; atUs < 1100; atUs++) {
       world.scheduler.schedule(atUs, () => {
         world.injectFaults([cut]);
-        begun++;
+        injected++;
       });
     }
     await world.run(10, 0);
-    expect(begun).toBe(100);
+    expect(injected).toBe(100);
     expect(world.network.link("n1", "n2").partitions).toBe(0);
   });
 
@@ -71,15 +71,15 @@ describe("a simulated world", () => {
       { kind: "power-loss", node: "n2", atMs: 100, forMs: 60 },
       { kind: "disk-loss", node: "n3", atMs: 100, forMs: 70 },
     ];
-    await worldOf(boot, faults).run(1000, 100);
+    await createWorld(boot, faults).run(1000, 100);
     expect(found.slice(3)).toEqual(["n1 at 150: 1", "n2 at 160: 1", "n3 at 170: 0"]);
   });
 
   test("a power loss or disk loss counts as a kill unless data was lost", async () => {
-    const writes: Readonly<Record<string, boolean>> = { n1: true, n2: false };
+    const isSyncedByNode: Readonly<Record<string, boolean>> = { n1: true, n2: false };
     const boot: Boot = ({ files, nodeId }) => ({
       async start() {
-        const isSynced = writes[nodeId];
+        const isSynced = isSyncedByNode[nodeId];
         if (isSynced === undefined || files.existsSync("/d")) return;
         files.makeDirSync("/d");
         files.syncDirSync("/");
@@ -89,31 +89,31 @@ describe("a simulated world", () => {
         if (isSynced) file.syncSync();
       },
     });
-    const count = async (kind: "power-loss" | "disk-loss", node: string) => {
-      const world = worldOf(boot, [{ kind, node, atMs: 100, forMs: 50 }]);
+    const countFaults = async (kind: "power-loss" | "disk-loss", node: string) => {
+      const world = createWorld(boot, [{ kind, node, atMs: 100, forMs: 50 }]);
       await world.run(1000, 100);
       return world.counts.byKind();
     };
-    expect(await count("power-loss", "n1")).toEqual({ kill: 1 });
-    expect(await count("power-loss", "n2")).toEqual({ "power-loss": 1 });
-    expect(await count("disk-loss", "n1")).toEqual({ "disk-loss": 1 });
-    expect(await count("disk-loss", "n3")).toEqual({ kill: 1 });
+    expect(await countFaults("power-loss", "n1")).toEqual({ kill: 1 });
+    expect(await countFaults("power-loss", "n2")).toEqual({ "power-loss": 1 });
+    expect(await countFaults("disk-loss", "n1")).toEqual({ "disk-loss": 1 });
+    expect(await countFaults("disk-loss", "n3")).toEqual({ kill: 1 });
   });
 
   test("buggify sites stop firing when the fault phase ends", async () => {
     const fired: number[] = [];
     const boot: Boot = ({ nodeId, probes, timers, clock }) => ({
       async start() {
-        const again = (): void => {
+        const visitSites = (): void => {
           for (let site = 0; site < 10; site++) {
             if (probes.buggify(`${nodeId} ${site}`)) fired.push(clock.nowMs());
           }
-          timers.after(10, again);
+          timers.after(10, visitSites);
         };
-        again();
+        visitSites();
       },
     });
-    await worldOf(boot).run(500, 500);
+    await createWorld(boot).run(500, 500);
     expect(fired.length).toBeGreaterThan(20);
     expect(Math.max(...fired)).toBeLessThanOrEqual(500);
   });
@@ -122,9 +122,9 @@ describe("a simulated world", () => {
     const seen: string[] = [];
     const boot: Boot = ({ files, network, nodeId, timers, clock }, watch) => ({
       async start() {
-        const born = Math.round(clock.nowMs());
-        const note = (what: string): void => {
-          if (nodeId === "n1") seen.push(`${what} of ${born}`);
+        const startedAtMs = Math.round(clock.nowMs());
+        const note = (event: string): void => {
+          if (nodeId === "n1") seen.push(`${event} of ${startedAtMs}`);
         };
         network.onDatagram((from) => note(`datagram from ${from}`));
         if (nodeId === "n2") timers.after(99, () => network.send("n1", new Uint8Array(1)));
@@ -138,7 +138,7 @@ describe("a simulated world", () => {
       },
     });
     const faults: SimulatedFault[] = [{ kind: "kill", node: "n1", atMs: 100, forMs: 500 }];
-    await worldOf(boot, faults).run(650, 10);
+    await createWorld(boot, faults).run(650, 10);
     expect(seen).toEqual(["datagram from n2 of 0"]);
   });
 
@@ -157,7 +157,7 @@ describe("a simulated world", () => {
       },
     });
     const faults: SimulatedFault[] = [{ kind: "clock-jump", node: "n1", atMs: 200, byMs: -5000 }];
-    const world = worldOf(boot, faults);
+    const world = createWorld(boot, faults);
     await world.run(400, 0);
     expect(now[1]! - now[0]!).toBe(200);
     expect(wall[1]! - wall[0]!).toBeCloseTo(200 - 5000, 0);
@@ -174,22 +174,22 @@ describe("a simulated world", () => {
         }
       },
     });
-    const world = worldOf(boot);
+    const world = createWorld(boot);
     await world.run(100, 0);
     expect(world.errors).toMatchObject([{ node: "n2", atMs: 30 }]);
     expect(world.errors[0]!.message).toContain("a mistake");
   });
 
   test("a process killed during a write sends nothing more, and is restarted", async () => {
-    const heard: number[] = [];
-    const starts: number[] = [];
+    const received: number[] = [];
+    const startTimesMs: number[] = [];
     const boot: Boot = ({ files, network, nodeId, timers, clock }) => ({
       async start() {
-        if (nodeId === "n2") network.onDatagram((_from, [marker]) => heard.push(marker!));
+        if (nodeId === "n2") network.onDatagram((_from, [marker]) => received.push(marker!));
         if (nodeId !== "n1") return;
-        starts.push(clock.nowMs());
+        startTimesMs.push(clock.nowMs());
         files.makeDirSync("/d");
-        if (starts.length > 1) return;
+        if (startTimesMs.length > 1) return;
         const file = files.openSync("/d/f", "create");
         timers.after(200, () => {
           network.send("n2", new Uint8Array([1]));
@@ -204,10 +204,10 @@ describe("a simulated world", () => {
     });
     const fault = { atMs: 150, forMs: 100, changes: 1, writtenPercent: 50 } as const;
     const faults: SimulatedFault[] = [{ kind: "kill-in-write", node: "n1", ...fault }];
-    const world = worldOf(boot, faults);
+    const world = createWorld(boot, faults);
     await world.run(1000, 100);
-    expect(heard).toEqual([1]);
-    expect(starts).toEqual([0, 250]);
+    expect(received).toEqual([1]);
+    expect(startTimesMs).toEqual([0, 250]);
     expect(world.counts.byKind()).toEqual({ "kill-in-write": 1 });
     expect(world.machines.get("n1")!.disk.files().get("/d/f")!.length).toBe(50);
   });

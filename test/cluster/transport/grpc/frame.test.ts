@@ -10,21 +10,21 @@ const credit = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
 const ADDRESSES = [{ id: "n1", address: "h:1", sinceMs: 1_790_000_000_000 }];
 
-function sumOf(parts: readonly { readonly length: number }[]): number {
+function sumLengths(parts: readonly { readonly length: number }[]): number {
   return parts.reduce((sum, { length }) => sum + length, 0);
 }
 
-function taken(frame: Uint8Array) {
+function readFrame(frame: Uint8Array) {
   const found: Uint8Array[] = [];
   const parts = decodeFrame(frame, (datagram) => found.push(datagram));
-  return { ...parts, found: found.map((each) => [...each]) };
+  return { ...parts, found: found.map((bytes) => [...bytes]) };
 }
 
 /** Returns the datagrams that the protobuf library decodes, and fails if it rejects the frame. */
-function datagramsByProtobuf(frame: Uint8Array): number[][] {
+function decodeWithProtobuf(frame: Uint8Array): number[][] {
   try {
     const { datagrams: found } = decodeFields(frame) as unknown as { datagrams: Buffer[] };
-    return found.map((each) => [...each]);
+    return found.map((bytes) => [...bytes]);
   } catch (error) {
     return assert.fail(`protobuf rejects a frame that decodeFrame accepted: ${error}`);
   }
@@ -33,18 +33,18 @@ function datagramsByProtobuf(frame: Uint8Array): number[][] {
 describe("a frame", () => {
   test("round-trips, and the protobuf library decodes it the same way", () => {
     fc.assert(
-      fc.property(datagrams, credit, (given, granted) => {
-        const frame = encodeFrame(given, sumOf(given), granted, granted);
-        const plain = given.map((each) => [...each]);
-        expect(taken(frame)).toEqual({
+      fc.property(datagrams, credit, (sent, granted) => {
+        const frame = encodeFrame(sent, sumLengths(sent), granted, granted);
+        const plain = sent.map((bytes) => [...bytes]);
+        expect(readFrame(frame)).toEqual({
           credit: granted,
-          datagramBytes: sumOf(given),
+          datagramBytes: sumLengths(sent),
           hasFields: false,
           found: plain,
         });
-        const whole = decodeFields(frame) as unknown as Record<string, unknown>;
-        expect((whole.datagrams as Buffer[]).map((each) => [...each])).toEqual(plain);
-        expect(whole.credit).toBe(granted);
+        const fields = decodeFields(frame) as unknown as Record<string, unknown>;
+        expect((fields.datagrams as Buffer[]).map((bytes) => [...bytes])).toEqual(plain);
+        expect(fields.credit).toBe(granted);
       }),
       { seed: 1, numRuns: 200 },
     );
@@ -52,7 +52,7 @@ describe("a frame", () => {
 
   test("can carry extra fields, which are left to the protobuf library", () => {
     const frame = encodeFields({ addresses: ADDRESSES, welcome: "w" });
-    expect(taken(frame)).toMatchObject({ hasFields: true, found: [] });
+    expect(readFrame(frame)).toMatchObject({ hasFields: true, found: [] });
     expect(decodeFields(frame)).toMatchObject({ addresses: ADDRESSES, welcome: "w" });
   });
 
@@ -61,19 +61,19 @@ describe("a frame", () => {
     for (let end = 1; end < frame.length; end++) {
       const cut = frame.subarray(0, end);
       try {
-        expect(taken(cut).datagramBytes).toBeLessThanOrEqual(240);
+        expect(readFrame(cut).datagramBytes).toBeLessThanOrEqual(240);
       } catch (error) {
         expect(error).toMatchObject({ code: "CLUSTER_MESSAGE" });
       }
     }
     fuzz({
       samples: [frame, encodeFields({ addresses: ADDRESSES, welcome: "w" })],
-      refusals: ["CLUSTER_MESSAGE"],
-      takes(input) {
-        const { datagramBytes, found, hasFields } = taken(input);
-        assert.strictEqual(datagramBytes, sumOf(found));
+      rejectionCodes: ["CLUSTER_MESSAGE"],
+      accepts(input) {
+        const { datagramBytes, found, hasFields } = readFrame(input);
+        assert.strictEqual(datagramBytes, sumLengths(found));
         if (hasFields) decodeFields(input);
-        else assert.deepStrictEqual(found, datagramsByProtobuf(input));
+        else assert.deepStrictEqual(found, decodeWithProtobuf(input));
         return true;
       },
     });

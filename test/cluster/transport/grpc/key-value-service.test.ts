@@ -15,7 +15,7 @@ import {
 } from "../../../../cluster/wire/message.ts";
 import { Random } from "../../../../workloads/random.ts";
 
-const DONE: AnswerMessage = {
+const SUCCESS: AnswerMessage = {
   kind: Kind.answer,
   attempt: 0,
   error: undefined,
@@ -24,15 +24,15 @@ const DONE: AnswerMessage = {
   values: [],
   context: undefined,
 };
-const refused = (code: ClusterErrorCode, fate: WriteFate): AnswerMessage => {
-  return { ...DONE, error: { code, text: "why", fate } };
+const createErrorResponse = (code: ClusterErrorCode, fate: WriteFate): AnswerMessage => {
+  return { ...SUCCESS, error: { code, text: "why", fate } };
 };
 
 /**
  * Creates a service whose node returns the given responses, one per attempt. Its clock advances
  * only when the service waits.
  */
-function serviceWith(answers: readonly ClientAnswer[]) {
+function createService(responses: readonly ClientAnswer[]) {
   const requests: ClientMessage[] = [];
   let nowMs = 1000;
   const service = new KeyValueService({
@@ -50,7 +50,7 @@ function serviceWith(answers: readonly ClientAnswer[]) {
       random: new Random(1),
     },
   });
-  service.node = { ask: (message, done) => done(answers[requests.push(message) - 1]!) };
+  service.node = { ask: (message, done) => done(responses[requests.push(message) - 1]!) };
   const put = (deadline = Number.POSITIVE_INFINITY) => {
     const bytes = Buffer.from("x");
     const request = {
@@ -60,8 +60,8 @@ function serviceWith(answers: readonly ClientAnswer[]) {
       context: Buffer.alloc(0),
       consistency: null,
     };
-    const given = { request, getDeadline: () => deadline, metadata: new Metadata() };
-    const call = given as unknown as ServerUnaryCall<PutRequest, never>;
+    const fakeCall = { request, getDeadline: () => deadline, metadata: new Metadata() };
+    const call = fakeCall as unknown as ServerUnaryCall<PutRequest, never>;
     return new Promise<void>((resolve, reject) => {
       service.handlers().put(call, (error) => (error ? reject(error) : resolve()));
     });
@@ -70,7 +70,10 @@ function serviceWith(answers: readonly ClientAnswer[]) {
 }
 
 test("after a ring change, a write is retried with its id and a shorter timeout", async () => {
-  const { requests, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), DONE]);
+  const { requests, put } = createService([
+    createErrorResponse("CLUSTER_EPOCH", "unknown"),
+    SUCCESS,
+  ]);
   await put(1000 + 300);
   expect(requests).toHaveLength(2);
   expect(requests[1]!.id).toEqual(requests[0]!.id);
@@ -80,8 +83,13 @@ test("after a ring change, a write is retried with its id and a shorter timeout"
 });
 
 test("a write keeps an unknown outcome if any attempt may have applied it", async () => {
-  const last = refused("CLUSTER_EPOCH", "not-done");
-  const { requests, put } = serviceWith([refused("CLUSTER_EPOCH", "unknown"), last, last, last]);
+  const last = createErrorResponse("CLUSTER_EPOCH", "not-done");
+  const { requests, put } = createService([
+    createErrorResponse("CLUSTER_EPOCH", "unknown"),
+    last,
+    last,
+    last,
+  ]);
   const error = await put().catch((reason: StatusObject) => reason);
   expect(requests).toHaveLength(4);
   expect(error).toMatchObject({ code: status.ABORTED });
@@ -89,23 +97,23 @@ test("a write keeps an unknown outcome if any attempt may have applied it", asyn
 });
 
 test("a write to an overloaded node is retried, and fails after four attempts", async () => {
-  const full = refused("CLUSTER_OVERLOADED", "not-done");
-  const soon = serviceWith([full, full, DONE]);
-  await soon.put();
-  expect(soon.requests).toHaveLength(3);
-  const never = serviceWith([full, full, full, full]);
-  await expect(never.put()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
-  expect(never.requests).toHaveLength(4);
+  const overloaded = createErrorResponse("CLUSTER_OVERLOADED", "not-done");
+  const recovering = createService([overloaded, overloaded, SUCCESS]);
+  await recovering.put();
+  expect(recovering.requests).toHaveLength(3);
+  const alwaysOverloaded = createService([overloaded, overloaded, overloaded, overloaded]);
+  await expect(alwaysOverloaded.put()).rejects.toMatchObject({ code: status.RESOURCE_EXHAUSTED });
+  expect(alwaysOverloaded.requests).toHaveLength(4);
 });
 
 test("other errors are not retried", async () => {
-  const { requests, put } = serviceWith([refused("CLUSTER_TIMEOUT", "unknown")]);
+  const { requests, put } = createService([createErrorResponse("CLUSTER_TIMEOUT", "unknown")]);
   await expect(put()).rejects.toMatchObject({ code: status.DEADLINE_EXCEEDED });
   expect(requests).toHaveLength(1);
 });
 
 test("each write carries the number of the oldest write that is still in flight", async () => {
-  const { requests, put } = serviceWith([DONE, DONE, DONE]);
+  const { requests, put } = createService([SUCCESS, SUCCESS, SUCCESS]);
   await Promise.all([put(), put()]);
   await put();
   expect(requests.map(({ id, openFrom }) => [id.number, openFrom])).toEqual([

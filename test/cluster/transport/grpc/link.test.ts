@@ -8,11 +8,11 @@ const MIB = 1024 * 1024;
 
 class OtherEnd {
   nowMs = 1000;
-  ended = 0;
+  endCalls = 0;
   /** The total size of the datagrams that the link has sent to this end. */
   sentBytes = 0;
-  readonly waited: number[] = [];
-  rooms = 0;
+  readonly waitsMs: number[] = [];
+  creditEvents = 0;
   readonly link: Link;
 
   /** @param reads Whether this end reads, so that the link's writes complete immediately. */
@@ -22,15 +22,15 @@ class OtherEnd {
         this.sentBytes += decodeFrame(frame, () => {}).datagramBytes;
         if (reads) done();
       },
-      end: () => this.ended++,
+      end: () => this.endCalls++,
     };
     const other = { cluster: "c", node: "b", address: "h:1", sinceMs: 1 };
     const ends = { other, isDialledHere: true, isReadOnly: false };
     this.link = new Link(stream, ends, {
       clock: { nowMs: () => this.nowMs },
-      onDatagram: (_from, _datagram, waitedMs) => this.waited.push(waitedMs),
+      onDatagram: (_from, _datagram, waitedMs) => this.waitsMs.push(waitedMs),
       onFields: () => {},
-      onRoom: () => this.rooms++,
+      onCredit: () => this.creditEvents++,
     });
   }
 }
@@ -38,12 +38,12 @@ class OtherEnd {
 test("a peer that grants credit but never reads is disconnected at a buffer limit", () => {
   const end = new OtherEnd(false);
   const datagrams = Array.from({ length: 64 }, () => new Uint8Array(MIB));
-  let given = 0;
-  while (end.ended === 0 && given < 1000) {
+  let accepted = 0;
+  while (end.endCalls === 0 && accepted < 1000) {
     end.link.receive(encodeFrame([], 0, Number.MAX_SAFE_INTEGER));
-    given += end.link.send(datagrams);
+    accepted += end.link.send(datagrams);
   }
-  expect(end.ended).toBe(1);
+  expect(end.endCalls).toBe(1);
   expect(end.sentBytes).toBeLessThanOrEqual(64 * MIB + 9 * MIB);
 });
 
@@ -53,7 +53,7 @@ test("a large response keeps the link open, and an oversized one is dropped", ()
   peer.link = end.link;
   for (const mib of [300, 70]) peer.push(new Uint8Array(mib * MIB));
   peer.flush();
-  expect(end).toMatchObject({ ended: 0, sentBytes: 70 * MIB });
+  expect(end).toMatchObject({ endCalls: 0, sentBytes: 70 * MIB });
 });
 
 test("granted credit is capped at the window size", () => {
@@ -62,7 +62,7 @@ test("granted credit is capped at the window size", () => {
   expect(end.link.send(datagrams)).toBe(8);
   expect(end.link.send(datagrams)).toBe(0);
   end.link.receive(encodeFrame([], 0, 1e12));
-  expect(end.rooms).toBe(1);
+  expect(end.creditEvents).toBe(1);
   expect(end.link.send(datagrams)).toBe(8);
 });
 
@@ -73,5 +73,5 @@ test("a link reports the queueing delay of datagrams whose frame has a send time
   end.nowMs += 700;
   end.link.receive(encodeFrame([datagram, datagram], 6, 0, 50_100));
   end.link.receive(encodeFrame([datagram], 3, 0));
-  expect(end.waited).toEqual([0, 600, 600, 0]);
+  expect(end.waitsMs).toEqual([0, 600, 600, 0]);
 });

@@ -12,24 +12,24 @@ import { GrpcServer } from "../../../../cluster/transport/grpc/server.ts";
 import { Kind } from "../../../../cluster/wire/message.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { Random } from "../../../../workloads/random.ts";
-import { freePort } from "../../../support/free-port.ts";
+import { findUnusedPort } from "../../../support/free-port.ts";
 
-interface End {
+interface Endpoint {
   readonly network: GrpcNetwork;
   readonly address: string;
   readonly refusals: string[];
   close(): void;
 }
 
-const ends: End[] = [];
-let begun = 0;
+const endpoints: Endpoint[] = [];
+let startedCount = 0;
 
 async function open(
   node: string,
   cluster = "c",
   listen = "127.0.0.1:0",
   isClient = false,
-): Promise<End> {
+): Promise<Endpoint> {
   const refusals: string[] = [];
   const timers: NodeTimers = {
     after: (delayMs, callback) => systemTimer.after(delayMs * 1e6, callback),
@@ -39,18 +39,18 @@ async function open(
     timers,
     connectionsMax: 100,
     messageBytesMax: 1e9,
-    onRefused: (_, why) => refusals.push(why),
+    onRefused: (_, reason) => refusals.push(reason),
   });
   const port = await server.listen(listen);
   const address = `127.0.0.1:${port}`;
   const network = new GrpcNetwork({
-    self: { cluster, node, address: isClient ? "" : address, sinceMs: ++begun },
+    self: { cluster, node, address: isClient ? "" : address, sinceMs: ++startedCount },
     clock: { nowMs: () => systemClock.now() / 1e6 },
     timers,
     turns: systemTimer,
     random: new Random(1),
     dial: createDialler(credentials.createInsecure()),
-    onRefused: (_, why) => refusals.push(why),
+    onRefused: (_, reason) => refusals.push(reason),
   });
   server.servePeers(network);
   server.isServing = true;
@@ -58,28 +58,28 @@ async function open(
     network.close();
     server.close();
   };
-  const end = { network, address, refusals, close };
-  ends.push(end);
-  return end;
+  const endpoint = { network, address, refusals, close };
+  endpoints.push(endpoint);
+  return endpoint;
 }
 
 /** Resolves with the next `count` datagrams that arrive, as text, in order. */
-function hear({ network }: End, count: number): Promise<string[]> {
-  const heard: string[] = [];
+function receiveTexts({ network }: Endpoint, count: number): Promise<string[]> {
+  const received: string[] = [];
   return new Promise((resolve) => {
     network.onDatagram((from, datagram) => {
-      heard.push(`${from} ${new TextDecoder().decode(datagram)}`);
-      if (heard.length === count) resolve(heard);
+      received.push(`${from} ${new TextDecoder().decode(datagram)}`);
+      if (received.length === count) resolve(received);
     });
   });
 }
 
-function say({ network }: End, to: string, text: string): void {
+function sendText({ network }: Endpoint, to: string, text: string): void {
   network.send(to, new TextEncoder().encode(text));
 }
 
 afterEach(() => {
-  for (const end of ends.splice(0)) end.close();
+  for (const endpoint of endpoints.splice(0)) endpoint.close();
   vi.unstubAllEnvs();
   vi.restoreAllMocks();
 });
@@ -89,13 +89,13 @@ describe("nodes connected by gRPC streams", () => {
     const [a, b] = [await open("a"), await open("b")];
     await b.network.connect(a.address);
     const texts = Array.from({ length: 5000 }, (_, i) => `${i}`);
-    const heard = [hear(a, texts.length), hear(b, texts.length)];
+    const received = [receiveTexts(a, texts.length), receiveTexts(b, texts.length)];
     for (const text of texts) {
-      say(a, "b", text);
-      say(b, "a", text);
+      sendText(a, "b", text);
+      sendText(b, "a", text);
     }
-    expect(await heard[0]).toEqual(texts.map((text) => `b ${text}`));
-    expect(await heard[1]).toEqual(texts.map((text) => `a ${text}`));
+    expect(await received[0]).toEqual(texts.map((text) => `b ${text}`));
+    expect(await received[1]).toEqual(texts.map((text) => `a ${text}`));
   });
 
   test.each([
@@ -110,7 +110,7 @@ describe("nodes connected by gRPC streams", () => {
     const due: (() => void)[] = [];
     vi.spyOn(systemTimer, "nextTurn").mockImplementation((callback) => void due.push(callback));
     for (const count of perTick) {
-      for (let i = 0; i < count; i++) say(a, "b", "hello");
+      for (let i = 0; i < count; i++) sendText(a, "b", "hello");
       for (const callback of due.splice(0)) callback();
     }
     expect(send.mock.calls.map(([datagrams]) => datagrams.length)).toEqual(frames);
@@ -134,23 +134,23 @@ describe("nodes connected by gRPC streams", () => {
 
   test("ignore node addresses that a client sends", async () => {
     const a = await open("a");
-    const heard = hear(a, 1);
+    const received = receiveTexts(a, 1);
     const { network } = await open("c", "c", undefined, true);
     await network.connect(a.address);
     network.applyFields([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
     network.send("a", Uint8Array.of(Kind.get));
-    await heard;
+    await received;
     expect(a.network.getAddress("b")).toBeUndefined();
   });
 
   test("learn the address of a third node from each other", async () => {
     const [a, b, c] = [await open("a"), await open("b"), await open("c")];
     await b.network.connect(a.address);
-    const known = hear(c, 1);
+    const receivedByC = receiveTexts(c, 1);
     await c.network.connect(a.address);
-    while (b.network.addresses.length < 3) await turn();
-    say(b, "c", "hello");
-    expect(await known).toEqual(["b hello"]);
+    while (b.network.addresses.length < 3) await waitForTick();
+    sendText(b, "c", "hello");
+    expect(await receivedByC).toEqual(["b hello"]);
   });
 
   test("are rejected with a reason if the cluster differs or the name is the same", async () => {
@@ -169,16 +169,16 @@ describe("nodes connected by gRPC streams", () => {
     const [a, b] = [await open("a"), await open("b")];
     await b.network.connect(a.address);
     b.close();
-    const again = await open("b", "c", b.address);
-    const heard = hear(again, 1);
-    let isHeard = false;
-    const first = heard.then(([text]) => {
-      isHeard = true;
+    const restarted = await open("b", "c", b.address);
+    const received = receiveTexts(restarted, 1);
+    let hasReceived = false;
+    const first = received.then(([text]) => {
+      hasReceived = true;
       return text;
     });
-    while (!isHeard) {
-      say(a, "b", "still there");
-      await turn();
+    while (!hasReceived) {
+      sendText(a, "b", "still there");
+      await waitForTick();
     }
     expect(await first).toBe("a still there");
   });
@@ -186,9 +186,9 @@ describe("nodes connected by gRPC streams", () => {
   test.each(["grpc_proxy", "https_proxy", "http_proxy"])(
     "ignore the proxy in %s, unless RINGBENCH_USE_PROXY is set",
     async (variable) => {
-      const [a, b, noProxy] = [await open("a"), await open("b"), await open("c")];
+      const [a, b, notAProxy] = [await open("a"), await open("b"), await open("c")];
       for (const name of ["no_proxy", "no_grpc_proxy"]) vi.stubEnv(name, "");
-      vi.stubEnv(variable, `http://${noProxy.address}`);
+      vi.stubEnv(variable, `http://${notAProxy.address}`);
       expect(await b.network.connect(a.address)).toBe("a");
       vi.stubEnv("RINGBENCH_USE_PROXY", "1");
       const code = "CLUSTER_UNAVAILABLE";
@@ -200,19 +200,19 @@ describe("nodes connected by gRPC streams", () => {
     const [a, b] = [await open("a"), await open("b")];
     expect(a.network.checkConnection("b")).toBe(false);
     a.network.applyFields([{ id: "b", address: b.address, sinceMs: 1 }]);
-    while (!a.network.checkConnection("b")) await turn();
-    while (!b.network.checkConnection("a")) await turn();
+    while (!a.network.checkConnection("b")) await waitForTick();
+    while (!b.network.checkConnection("a")) await waitForTick();
   });
 
   test("fail to connect to a closed port, or to listen on one that is in use", async () => {
     const a = await open("a");
-    await expect(a.network.connect(`127.0.0.1:${await freePort()}`)).rejects.toMatchObject({
+    await expect(a.network.connect(`127.0.0.1:${await findUnusedPort()}`)).rejects.toMatchObject({
       code: "CLUSTER_UNAVAILABLE",
     });
     await expect(open("b", "c", a.address)).rejects.toMatchObject({ code: "CLUSTER_SETTINGS" });
   });
 });
 
-function turn(): Promise<void> {
+function waitForTick(): Promise<void> {
   return new Promise((resolve) => systemTimer.nextTurn(resolve));
 }

@@ -14,12 +14,12 @@ test("separates queueing delay from transit time, whatever the clock offset", ()
 
 test("does not accumulate clock drift, and keeps reporting a long-lasting queue", () => {
   const delay = new QueueDelay();
-  let most = 0;
+  let delayMaxMs = 0;
   for (let ms = 0; ms < 3_600_000; ms += 1000) {
-    most = Math.max(most, delay.measure(OFFSET_MS + ms * 0.9999, ms));
+    delayMaxMs = Math.max(delayMaxMs, delay.measure(OFFSET_MS + ms * 0.9999, ms));
   }
   // A drift of 100 parts per million, over at most ten minutes, is 60 ms.
-  expect(most).toBeLessThanOrEqual(60);
+  expect(delayMaxMs).toBeLessThanOrEqual(60);
   for (let ms = 3_600_000; ms < 3_800_000; ms += 1000) {
     expect(delay.measure(OFFSET_MS + ms * 0.9999, ms + 2000)).toBeGreaterThan(1990);
   }

@@ -29,9 +29,9 @@ test("lists expand to all combinations, except for --need, --engines and --memor
     { value: "4KiB", clients: "1" },
     { value: "4KiB", clients: "16" },
   ]);
-  const { run, workload, wishes, engines, bounds } = asked[3]!;
+  const { run, workload, requirements, engines, bounds } = asked[3]!;
   expect([run.load.clients, workload.valueBytes]).toEqual([16, 4096]);
-  expect([wishes, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
+  expect([requirements, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
   expect(ask().map(({ factors }) => factors)).toEqual([{}]);
 });
 

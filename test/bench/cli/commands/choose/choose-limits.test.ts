@@ -6,7 +6,7 @@ import { estimateGrowth } from "../../../../../bench/methods/choose/growth-slope
 import { checkDisk, scaleToFitDisk } from "../../../../../bench/methods/choose/limits.ts";
 import { type Choice, choiceSchema } from "../../../../../reports/model/choice.ts";
 import { buildGrowthTable } from "../../../../../reports/text/choice-growth.ts";
-import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";
 import { askChoose } from "./ask-choose.ts";
@@ -100,7 +100,7 @@ test("growth in a result without ranges is shown as approximate", () => {
 
 test("--growth measures a smaller store too, and finds that files grow with the data", async () => {
   const dir = newDir();
-  repeatFirstStarts();
+  repeatFirstTrials();
   const words = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
   const places = ["--dir", path.join(dir, "data"), "--out", dir];
   const run = await cli("choose", ...words, "--growth", "on", ...places, "--json");

@@ -4,9 +4,9 @@ import { afterEach, expect, test, vi } from "vitest";
 import { parse } from "yaml";
 import { parseVariant } from "../../../../../bench/spec/engine-list.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
-import { changedEngine } from "../../../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
-import { repeatFirstStarts } from "../../../../support/repeated-starts.ts";
+import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
@@ -19,7 +19,7 @@ const SMALL = ["--reads", "100%", "--data", "100kB", "--seconds", "1"];
  * its `slow` setting is false.
  */
 function slowEngine(dir: string): string {
-  return changedEngine(
+  return writeEngineVariant(
     dir,
     "slow",
     `{
@@ -40,7 +40,7 @@ function slowEngine(dir: string): string {
 test("--try finds a better profile, and outputs flags, a report and a runnable file", async () => {
   const dir = newDir();
   const [engine, out, keep] = [slowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
-  repeatFirstStarts();
+  repeatFirstTrials();
   const words = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
   const run = await cli("choose", ...SMALL, ...words);
   // The stores of the confirmation run are not kept.

@@ -9,7 +9,7 @@ import { groupIntoCells, resolveSettingName } from "../../../../../bench/methods
 import { choiceSchema } from "../../../../../reports/model/choice.ts";
 import { parseResult } from "../../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
-import { engineForOneThread } from "../../../../support/changed-engine.ts";
+import { writeSingleThreadedEngine } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
@@ -106,7 +106,7 @@ test("--save does not overwrite a file that is not a saved question", async () =
 });
 
 test("choose --cores rejects a single-threaded engine by name, before loading data", async () => {
-  const mine = engineForOneThread(dir);
+  const mine = writeSingleThreadedEngine(dir);
   const words = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
   const { exit, err } = await cli("choose", ...words, ...data);
   expect({ exit, err }).toEqual({

@@ -5,7 +5,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { findNodePid, readNodeList } from "../../../../../bench/stores/process-cluster.ts";
-import { allDown, down, up } from "../../../../support/cluster.ts";
+import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
 let room = "";
@@ -17,14 +17,14 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  await allDown();
+  await stopAllClusters();
   fs.rmSync(room, { recursive: true, force: true });
 });
 
 const add = (...words: string[]) => cli("cluster", "add", "--dir", dir, ...words);
 
 test("an added node owns part of the ring, and stops with the other nodes", async () => {
-  const { nodes, ended } = await up(dir, "--nodes", "2", "--n", "2");
+  const { nodes, ended } = await clusterUp(dir, "--nodes", "2", "--n", "2");
   const { address } = nodes[0]!;
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 
@@ -54,7 +54,7 @@ test("an added node owns part of the ring, and stops with the other nodes", asyn
   for (const { id, address: at } of readNodeList(dir))
     expect(strangers.err).toContain(`${id} at ${at}`);
 
-  const downed = await down(dir);
+  const downed = await clusterDown(dir);
   expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
   expect(readNodeList(dir).filter(({ id }) => findNodePid(dir, id) !== undefined)).toEqual([]);
   // `cluster up`, which monitors the nodes, did not mistake a joining node for one that exited.
@@ -63,8 +63,8 @@ test("an added node owns part of the ring, and stops with the other nodes", asyn
 
 test("cluster add fails without a running cluster, or with an invalid capacity", async () => {
   expect((await add()).err).toContain("contains no cluster");
-  await up(dir, "--nodes", "1");
-  await down(dir);
+  await clusterUp(dir, "--nodes", "1");
+  await clusterDown(dir);
   const stopped = await add();
   expect(stopped).toMatchObject({ exit: 64 });
   expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);

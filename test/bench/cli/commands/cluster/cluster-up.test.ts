@@ -8,7 +8,12 @@ import os from "node:os";
 import path from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { findNodePid } from "../../../../../bench/stores/process-cluster.ts";
-import { allDown, down, type Up, up } from "../../../../support/cluster.ts";
+import {
+  clusterDown,
+  clusterUp,
+  type ProcessCluster,
+  stopAllClusters,
+} from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -27,7 +32,7 @@ beforeEach(() => {
 });
 
 afterEach(async () => {
-  await allDown();
+  await stopAllClusters();
   await endListening();
   fs.rmSync(dir, { recursive: true, force: true });
 });
@@ -58,7 +63,7 @@ async function takenPort(): Promise<number> {
   }
 }
 
-function portsOf({ nodes }: Pick<Up, "nodes">): number[] {
+function portsOf({ nodes }: Pick<ProcessCluster, "nodes">): number[] {
   return nodes.map(({ address }) => Number(address.split(":").at(-1)));
 }
 
@@ -73,13 +78,13 @@ async function upAside(folder: string, ...words: string[]) {
     child.kill("SIGINT");
     return ended;
   };
-  return { nodes: JSON.parse(String(first)).nodes as Up["nodes"], interrupt };
+  return { nodes: JSON.parse(String(first)).nodes as ProcessCluster["nodes"], interrupt };
 }
 
 describe("port selection", () => {
   test("fails and names the busy port if a port requested by --port is in use", async () => {
     const taken = await takenPort();
-    const { exit, err } = await up(a, "--nodes", "2", "--port", String(taken - 1));
+    const { exit, err } = await clusterUp(a, "--nodes", "2", "--port", String(taken - 1));
     expect(exit).toBe(64);
     expect(err).toContain(`in use: ${taken};`);
     expect(fs.existsSync(a)).toBe(false);
@@ -88,7 +93,10 @@ describe("port selection", () => {
   test("uses the next free ports by default, even if two clusters start at once", async () => {
     // If this fails, another process holds the port, which serves the test equally well.
     await listen(7101);
-    const [here, aside] = await Promise.all([up(a, "--nodes", "2"), upAside(b, "--nodes", "2")]);
+    const [here, aside] = await Promise.all([
+      clusterUp(a, "--nodes", "2"),
+      upAside(b, "--nodes", "2"),
+    ]);
     const ports = portsOf(here);
     expect(Math.min(...ports)).toBeGreaterThan(7101);
     expect(here.err).toContain(
@@ -104,44 +112,44 @@ describe("port selection", () => {
 test("cluster up rejects the folder of a store, and leaves it unchanged", async () => {
   fs.mkdirSync(a);
   fs.writeFileSync(path.join(a, "ENGINE"), "");
-  const { exit, err } = await up(a, "--nodes", "1");
+  const { exit, err } = await clusterUp(a, "--nodes", "1");
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("choose another") });
   expect(fs.readdirSync(a)).toEqual(["ENGINE"]);
 });
 
 test("a failed cluster up leaves no settings behind that would affect a retry", async () => {
   const port = ["--port", String((await takenPort()) - 1)];
-  const unknown = await up(a, "--nodes", "1", "--engine", "lsmm", ...port);
+  const unknown = await clusterUp(a, "--nodes", "1", "--engine", "lsmm", ...port);
   expect(unknown).toMatchObject({
     exit: 64,
     err: expect.stringContaining('unknown engine "lsmm"'),
   });
-  const empty = await up(a, "--nodes", "1", "--engine", "null", ...port);
+  const empty = await clusterUp(a, "--nodes", "1", "--engine", "null", ...port);
   expect(empty.err).toContain(
     "engine null cannot be used in a cluster, which requires persistence and scans",
   );
   const weak = ["--engine", "sqlite", "--durability", "memory"];
-  const { exit, err } = await up(a, "--nodes", "1", ...weak, ...port);
+  const { exit, err } = await clusterUp(a, "--nodes", "1", ...weak, ...port);
   expect(exit).toBe(70);
   expect(err).toContain("does not support durability memory");
   expect(fs.readdirSync(a)).toEqual([]);
-  expect((await up(a, "--nodes", "1", ...port)).exit).toBeUndefined();
+  expect((await clusterUp(a, "--nodes", "1", ...port)).exit).toBeUndefined();
 });
 
 test("a cluster folder works with a relative path, and keeps its data when moved", async () => {
   const port = ["--port", String((await takenPort()) - 1)];
   const spaced = path.relative("", `${a} of mine`);
-  const { address } = await up(spaced, "--nodes", "1", "--engine", "lsm", ...port);
+  const { address } = await clusterUp(spaced, "--nodes", "1", "--engine", "lsm", ...port);
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
   // The suggested command quotes the folder name for the shell.
-  const { exit, err } = await up(spaced);
+  const { exit, err } = await clusterUp(spaced);
   expect(exit).toBe(64);
   const cure = /stop them with `ringbench (cluster down --dir .*)`/.exec(err)![1];
   const words = execFileSync("sh", ["-c", `printf '%s\\n' ${cure}`], { encoding: "utf8" });
   expect(words).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
-  await down(spaced);
+  await clusterDown(spaced);
   fs.renameSync(spaced, b);
-  expect(await up(b)).toMatchObject({ address });
+  expect(await clusterUp(b)).toMatchObject({ address });
   expect(await cli("get", "k", "--cluster", address)).toMatchObject({ out: "kept\n" });
   expect(fs.existsSync(spaced)).toBe(false);
 });
@@ -165,16 +173,16 @@ test("a folder created before clusters had unique names still starts", async () 
   fs.mkdirSync(path.join(a, "n1"), { recursive: true });
   fs.writeFileSync(path.join(a, "n1", "node.yaml"), JSON.stringify(settings));
   fs.writeFileSync(path.join(a, "cluster.json"), JSON.stringify({ nodes }));
-  expect((await up(a)).address).toBe(`ringbench@${address}`);
+  expect((await clusterUp(a)).address).toBe(`ringbench@${address}`);
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 });
 
 test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
   const port = (await takenPort()) - 1;
-  const first = await up(a, "--nodes", "1", "--port", String(port));
+  const first = await clusterUp(a, "--nodes", "1", "--port", String(port));
   expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
-  await down(a);
-  const second = await up(b, "--nodes", "1", "--port", String(port));
+  await clusterDown(a);
+  const second = await clusterUp(b, "--nodes", "1", "--port", String(port));
   const [firstName, secondName] = [first, second].map(({ address }) => address.split("@")[0]!);
   expect(secondName).not.toBe(firstName);
   for (const words of [
@@ -191,11 +199,11 @@ test("a cluster that reuses another cluster's address rejects that cluster's cli
   expect(await cli("get", "k", "--cluster", `${HOST}:${port}`)).toMatchObject({ exit: 1, out: "" });
   expect(await cli("put", "k", "of b", "--cluster", second.address)).toMatchObject({ exit: 0 });
   // The first cluster reports that its port is in use, and keeps its name on another port.
-  const { exit, err } = await up(a);
+  const { exit, err } = await clusterUp(a);
   expect(exit).toBe(64);
   expect(err).toContain(`are in use: ${port} (n1);`);
   const other = (await takenPort()) - 1;
-  const moved = await up(a, "--port", String(other));
+  const moved = await clusterUp(a, "--port", String(other));
   expect(moved.address).toBe(`${firstName}@${HOST}:${other}`);
   expect(portsOf(moved)).toEqual([other]);
   expect(await cli("get", "k", "--cluster", moved.address)).toMatchObject({ out: "of a\n" });

@@ -13,7 +13,7 @@ import {
 import { loadSync } from "@grpc/proto-loader";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { wallClockMs } from "../../../../../engines/storage/machine.ts";
-import { down, type Up, up } from "../../../../support/cluster.ts";
+import { clusterDown, clusterUp, type ProcessCluster } from "../../../../support/cluster.ts";
 import { cli, heardCli } from "../../run-cli.ts";
 
 const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
@@ -22,19 +22,19 @@ const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
 const TIMES = { timeout: 600_000, interval: 100 };
 
 let dir = "";
-let cluster: Up;
+let cluster: ProcessCluster;
 
 beforeAll(async () => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-cluster-"));
   // Uses a fixed port. Other tests use the first free ports from the default, and could otherwise
   // take the port of a node that is killed here.
-  cluster = await up(dir, "--nodes", "3", "--port", "7641");
+  cluster = await clusterUp(dir, "--nodes", "3", "--port", "7641");
   expect(cluster.exit, cluster.err).toBeUndefined();
 });
 
 afterAll(async () => {
   // The `cluster up` command, which monitors the nodes, exits when they stop.
-  expect(await down(dir)).toMatchObject({ exit: 0 });
+  expect(await clusterDown(dir)).toMatchObject({ exit: 0 });
   expect(await cluster.ended).toMatchObject({ exit: 0 });
   const verified = await cli("verify", dir, "--json");
   expect(JSON.parse(verified.out)).toMatchObject({ clean: true, engine: "cluster" });

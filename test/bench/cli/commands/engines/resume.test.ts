@@ -11,7 +11,7 @@ import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { findContributionProblems, readContribution } from "../../../../../bench/publish/check.ts";
 import { formatPublishedResult } from "../../../../../reports/files/published-text.ts";
 import { parseResult, type Row } from "../../../../../reports/model/result.ts";
-import { changedEngine } from "../../../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
@@ -118,7 +118,7 @@ describe("an interrupted comparison", () => {
   });
 
   test("cannot be resumed after the code of an engine has changed", async () => {
-    const engine = changedEngine(dir, "mine", "{}");
+    const engine = writeEngineVariant(dir, "mine", "{}");
     const args = ["--engines", engine, ...SUITE, "--repeat", "2"];
     const { folder } = await interruptInSecondRound(args);
     fs.appendFileSync(engine, "\n// changed\n");

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import type { Row } from "../../../../../reports/model/result.ts";
 import { Random } from "../../../../../workloads/random.ts";
 import { makeResult, makeRow } from "../../../../reports/fixture.ts";
-import { normal } from "../../../methods/gate/noise.ts";
+import { drawBoxMullerNormal } from "../../../methods/gate/noise.ts";
 import { cli } from "../../run-cli.ts";
 
 let dir = "";
@@ -17,7 +17,7 @@ const file = (name: string) => path.join(dir, name);
 function write(name: string, seed: number, slowdown: number, runs = 10, over: Partial<Row> = {}) {
   const random = new Random(seed);
   const rows = Array.from({ length: runs }, (_, index) => {
-    const time = slowdown * Math.exp(0.04 * normal(() => random.nextDouble()));
+    const time = slowdown * Math.exp(0.04 * drawBoxMullerNormal(() => random.nextDouble()));
     return makeRow({ run: index + 1, opsPerSec: 1e5 / time, medianNs: 4000 * time, over });
   });
   fs.writeFileSync(file(name), JSON.stringify(makeResult(rows)));

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import type { PlannedRun } from "../../../../../bench/plan/planned-run.ts";
 import { computeWilsonInterval } from "../../../../../bench/staleness/confidence.ts";
 import type { Result, Row } from "../../../../../reports/model/result.ts";
-import { changedEngine } from "../../../../support/changed-engine.ts";
+import { writeEngineVariant } from "../../../../support/changed-engine.ts";
 import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cli, cliWith, fakeCli, inProcessCli } from "../../run-cli.ts";
 
@@ -111,7 +111,7 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
     return engine;
   } }`;
   const file = path.join(dir, "writes.yaml");
-  const engine = changedEngine(dir, "writes", stats);
+  const engine = writeEngineVariant(dir, "writes", stats);
   const workload = "{name: workloada, records: 500, operations: 2000}";
   fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
   const first = path.join(dir, "writes");

@@ -10,10 +10,13 @@ import { parseResult, resultSchema } from "../../../../../reports/model/result.t
 import { resolveProperties } from "../../../../../workloads/ycsb/core-settings.ts";
 import type { CoreWorkload } from "../../../../../workloads/ycsb/core-workload.ts";
 import { hasProgram } from "../../../../skips/skips.ts";
-import { changedEngine, engineForOneThread } from "../../../../support/changed-engine.ts";
-import { allDown, up } from "../../../../support/cluster.ts";
-import { freePort } from "../../../../support/free-port.ts";
-import { endServers, startServer } from "../../../../support/server-process.ts";
+import {
+  writeEngineVariant,
+  writeSingleThreadedEngine,
+} from "../../../../support/changed-engine.ts";
+import { clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
+import { findUnusedPort } from "../../../../support/free-port.ts";
+import { startServer, stopServers } from "../../../../support/server-process.ts";
 import { cli } from "../../run-cli.ts";
 
 let dir: string;
@@ -21,14 +24,14 @@ beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-cores-"));
 });
 afterAll(async () => {
-  await allDown();
+  await stopAllClusters();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
 const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fieldlength=10"];
 
 test("a running cluster is loaded by several processes", async () => {
-  const { address } = await up(path.join(dir, "cluster"), "--nodes", "1");
+  const { address } = await clusterUp(path.join(dir, "cluster"), "--nodes", "1");
   const words = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
   expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
   const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2");
@@ -59,7 +62,7 @@ test("each value of --cores gets its own YCSB summary and result row", async () 
 });
 
 test("a failure with more cores keeps the results for fewer cores", async () => {
-  const mine = changedEngine(
+  const mine = writeEngineVariant(
     dir,
     "lonely",
     '{ attach: () => Promise.reject(new Error("no thread")) }',
@@ -83,7 +86,7 @@ test("a permanent engine failure keeps the results measured up to that point", a
     };
     return opened;
   } }`;
-  const mine = changedEngine(dir, "failing", failing);
+  const mine = writeEngineVariant(dir, "failing", failing);
   const words = ["--engine", mine, "--dir", path.join(dir, "failing"), "--preset", "workloada"];
   expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
   const ran = await cli("ycsb", "run", ...words, ...SIZES, "-threads", "2", "--cores", "2");
@@ -118,7 +121,7 @@ test.each([
 ])("ycsb run %s is rejected before a store is opened", async (words, reason) => {
   fs.writeFileSync(path.join(dir, "hist.txt"), "BlockSize\t10\n0\t1\n");
   const histogram = ["-p", `fieldlengthhistogram=${path.join(dir, "hist.txt")}`];
-  const address = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await findUnusedPort()}`;
   const given = words
     .replace("ADDRESS", address)
     .replace("DIR", path.join(dir, "absent"))
@@ -128,7 +131,7 @@ test.each([
 });
 
 test("ycsb run --cores rejects a single-threaded engine by name", async () => {
-  const mine = engineForOneThread(dir);
+  const mine = writeSingleThreadedEngine(dir);
   const words = ["--engine", mine, "--dir", path.join(dir, "mine"), "--preset", "workloada"];
   const ran = await cli("ycsb", "run", ...words, "-threads", "2", "--cores", "2");
   expect(ran).toMatchObject({
@@ -149,10 +152,10 @@ test("ycsb run --cores rejects a custom store module", async () => {
 describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   "with a real Redis server (needs redis-server)",
   () => {
-    afterAll(endServers);
+    afterAll(stopServers);
 
     test("a database is loaded by several processes", async () => {
-      const port = await freePort();
+      const port = await findUnusedPort();
       const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
       await startServer("redis-server", ["--port", `${port}`, ...plain], port);
       const words = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];

@@ -7,7 +7,7 @@ import os from "node:os";
 import path from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { resultSchema } from "../../../../../reports/model/result.ts";
-import { mountedDisk } from "../../../../engines/support/disk.ts";
+import { mountSmallDisk } from "../../../../engines/support/disk.ts";
 import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
@@ -22,8 +22,8 @@ beforeAll(() => {
     fs.writeFileSync(
       path.join(dir, `${name}.ts`),
       `import { ${name}Module as inner } from ${at(`engines/${name}/${name}.ts`)};
-       import { memoryDisk } from ${at("test/engines/support/disk.ts")};
-       const { fileSystem } = memoryDisk(2 * 1024 * 1024);
+       import { createSmallMemoryDisk } from ${at("test/engines/support/disk.ts")};
+       const { fileSystem } = createSmallMemoryDisk(2 * 1024 * 1024);
        const settings = ${name === "lsm" ? "{ memtableBytes: 65536 }" : "{}"};
        export const engine = { ...inner, name: "full-${name}", version: () => "1",
          open: (options) =>
@@ -64,7 +64,7 @@ describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
 // thread, and then report the error.
 test("an lsm load stops cleanly on a real full disk, if mounting is permitted", () => {
   for (let time = 0; time < (process.env.RINGBENCH_NIGHTLY === "1" ? 4 : 1); time++) {
-    const disk = mountedDisk(64 * 1024 * 1024);
+    const disk = mountSmallDisk(64 * 1024 * 1024);
     if (disk === undefined) {
       process.stdout.write("mounting is not permitted: only the in-memory full disk was tested\n");
       return;

@@ -1,0 +1,47 @@
+// Starts a single-node cluster inside the test process.
+
+import { systemTimer } from "../../../bench/measure/timer.ts";
+import { createRuntimeWithoutNetwork } from "../../../bench/stores/real-runtime.ts";
+import { parseNodeConfig } from "../../../cluster/server/node-config.ts";
+import { NodeProcess } from "../../../cluster/server/node-process.ts";
+import { loadEngine } from "../../../engines/registry.ts";
+import { systemClock } from "../../../engines/storage/machine.ts";
+import { Random } from "../../../workloads/random.ts";
+
+const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
+
+export function createClientRuntime(name: string) {
+  return { ...createRuntimeWithoutNetwork(name, SYSTEM_TIME), turns: systemTimer };
+}
+
+export async function startSingleNode(
+  dir: string,
+  overrides: Readonly<Record<string, unknown>>,
+  signal?: AbortSignal,
+): Promise<NodeProcess> {
+  const config = parseNodeConfig(
+    JSON.stringify({
+      id: "n1",
+      listen: "127.0.0.1:0",
+      dir,
+      engine: "memory",
+      nodes: [{ id: "n1", address: "127.0.0.1:1" }],
+      keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os" }],
+      ...overrides,
+    }),
+  );
+  return NodeProcess.start({
+    config,
+    engine: await loadEngine("memory"),
+    turns: systemTimer,
+    runtime: createRuntimeWithoutNetwork("n1", SYSTEM_TIME),
+    ringRandom: new Random(1),
+    onEvent: () => {},
+    warn: () => {},
+    onDrain: () => {},
+    ...(signal && { signal }),
+    onFailure: (error) => {
+      throw error;
+    },
+  });
+}

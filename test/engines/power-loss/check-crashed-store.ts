@@ -1,0 +1,23 @@
+// Opens and reads a store after a power loss, and describes the outcome.
+
+import { CaseContext } from "../../../engines/conformance/case.ts";
+import { type CrashedStore, expectPrefix } from "../../../engines/conformance/crash-plan.ts";
+import { describeError } from "../../../engines/conformance/expect.ts";
+import type { EngineModule } from "../../../engines/engine.ts";
+import type { FileSystem } from "../../../engines/storage/filesystem.ts";
+
+export async function checkCrashedStore(
+  module: EngineModule,
+  fileSystem: FileSystem,
+  store: CrashedStore,
+): Promise<string> {
+  const context = new CaseContext(module, { fileSystem, tempDir: store.dir }, "power");
+  try {
+    await expectPrefix(context, store);
+    return "intact";
+  } catch (error) {
+    return describeError(error);
+  } finally {
+    await context.finish().catch(() => {});
+  }
+}

@@ -1,0 +1,26 @@
+// For tests of how a comparison evaluates its trials. Only the first round really runs, because
+// each trial costs a process and a second. test/bench/methods/choose/trials.test.ts runs real ones.
+
+import { vi } from "vitest";
+import { listRemaining, SideBySide } from "../../bench/methods/choose/trials.ts";
+import { stopAfter } from "../../bench/run/scheduler.ts";
+
+/**
+ * Makes later rounds repeat the rows of the first, until `vi.restoreAllMocks`. Each round counts as
+ * 1 s.
+ */
+export function repeatFirstTrials(): void {
+  const { runRounds } = SideBySide.prototype;
+  const spy = vi.spyOn(SideBySide.prototype, "runRounds");
+  spy.mockImplementation(async function (this: SideBySide, rule) {
+    await runRounds.call(this, stopAfter(1));
+    for (let rounds = 1; rule({ rounds, roundMs: 1000 }) > 0; rounds++) {
+      for (const { starts } of listRemaining(this.records)) {
+        const rows = [...starts[0]!.rows].map(([name, row]) => {
+          return [name, { ...row, run: starts.length + 1 }] as const;
+        });
+        starts.push({ ...starts[0]!, rows: new Map(rows) });
+      }
+    }
+  });
+}

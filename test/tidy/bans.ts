@@ -1,0 +1,486 @@
+// The bans on direct access to the outside world: clocks, randomness, timers, files, the network,
+// processes and threads. Each ban lists the files that are exempt from it, with a reason. Keep
+// these lists short: code that receives such dependencies as parameters can run in virtual time and
+// on a simulated disk.
+
+import type { Ban, Exemption } from "./name-rules.ts";
+
+const TESTS: Exemption = {
+  path: "test/",
+  reason: "tests use real folders and real processes, even if the code under test does not",
+};
+const CONFORMANCE_PROCESS: Exemption = {
+  path: "engines/conformance/process.ts",
+  reason: "kill -9 needs a process to kill, and a timeout in case that process hangs",
+};
+const ERROR_POSITION: Exemption = {
+  path: "engines/error-position.ts",
+  reason: "Node prints the position of a compile error only when it ends a process",
+};
+const DB_BENCH: Exemption = {
+  path: "bench/db-bench/program.ts",
+  reason: "runs db_bench and compatible programs, to compare them with the engines",
+};
+const PACKAGE_INFO: Exemption = {
+  path: "bench/system/package-info.ts",
+  reason: "finds package.json, and gets the measured commit from git",
+};
+const PROCESS_CLUSTER: Exemption = {
+  path: "bench/stores/process-cluster.ts",
+  reason: "starts nodes as local processes, each with its own folder and ports",
+};
+const SERVER_PROCESSES: Exemption = {
+  path: "bench/stores/served/server-processes.ts",
+  reason: "starts the servers of other stores on this machine",
+};
+const SERVER_NETWORK: Exemption = {
+  path: "bench/faults/server-network.ts",
+  reason: "creates a virtual network for servers of other stores, which a fault can partition",
+};
+const FAULT_COMMANDS: Exemption = {
+  path: "bench/faults/command.ts",
+  reason: "runs user-supplied commands that inject faults, and reads their error output",
+};
+const GATE: Exemption = {
+  path: "bench/methods/gate/",
+  reason: "checks out the versions to compare, and runs each in a separate process",
+};
+const GUARD: Exemption = {
+  path: "cluster/simulation/world/guard.ts",
+  reason: "blocks access to the real system during a simulation",
+};
+const GUARD_TEST: Exemption = {
+  path: "test/cluster/simulation/world/guard.test.ts",
+  reason: "uses the real system to check that the simulation guard blocks it",
+};
+const GUARD_TESTS: readonly Exemption[] = [
+  GUARD_TEST,
+  {
+    path: "test/cluster/simulation/world/world.test.ts",
+    reason: "uses the real system to check that the simulation guard blocks it",
+  },
+];
+const RUNNER: Exemption = {
+  path: "bench/run/",
+  reason: "measures engines in separate processes, with real resource limits and files",
+};
+const MEMORY_GROUP: Exemption = {
+  path: "bench/system/memory-group.ts",
+  reason: "configures control groups through their files",
+};
+const RESTART: Exemption = {
+  path: "bench/cli/restart.ts",
+  reason: "moves the command to a control group, or restarts it in one",
+};
+const MICRO_THREADS: Exemption = {
+  path: "bench/micro/threads.ts",
+  reason: "compares two threads with two processes",
+};
+const SCRIPTS: Exemption = {
+  path: "scripts/",
+  reason: "the build and the CI run on the real machine",
+};
+
+export const BANS: readonly Ban[] = [
+  {
+    what: "a real clock",
+    names: [
+      ...["Date.now", "Date()", "new Date()", "process.hrtime"],
+      ...["performance.now", "performance.timeOrigin"],
+    ],
+    modules: ["perf_hooks"],
+    members: ["process.hrtime"],
+    instead: "take the clock as a parameter (the real one is in engines/storage/machine.ts)",
+    exemptions: [
+      { path: "engines/storage/machine.ts", reason: "implements the only real clock" },
+      GUARD,
+      GUARD_TEST,
+    ],
+  },
+  {
+    what: "unseeded randomness",
+    names: ["Math.random", "crypto.randomUUID", "crypto.getRandomValues", "crypto.randomBytes"],
+    modules: [],
+    members: [
+      "crypto.randomUUID",
+      "crypto.randomBytes",
+      "crypto.randomInt",
+      "crypto.randomFillSync",
+      "crypto.webcrypto",
+      "crypto.getRandomValues",
+    ],
+    instead:
+      "take a seeded generator (workloads/random.ts) as a parameter, so that runs are reproducible",
+    exemptions: [
+      { path: "cluster/server/certificates.ts", reason: "private keys must be unpredictable" },
+      {
+        path: "bench/stores/served/local-postgres.ts",
+        reason: "the password must be unpredictable",
+      },
+      GUARD_TEST,
+    ],
+  },
+  {
+    what: "a real timer",
+    names: ["setTimeout", "setInterval", "setImmediate"],
+    modules: ["timers", "timers/promises"],
+    members: ["util.setTimeout"],
+    instead:
+      "take timers as a parameter (the real ones are in " +
+      "bench/measure/timer.ts); in tests, wait for an event",
+    exemptions: [
+      { path: "bench/measure/timer.ts", reason: "implements the only real timer" },
+      { path: "bench/system/reaper-main.ts", reason: "waits for killed processes to end" },
+      {
+        path: "engines/storage/machine.ts",
+        reason: "yields to the event loop during long synchronous reads and jobs",
+      },
+      CONFORMANCE_PROCESS,
+      GUARD,
+      ...GUARD_TESTS,
+      {
+        path: "test/bench/virtual-time.ts",
+        reason: "waits for an event-loop tick, so that pending microtasks finish",
+      },
+    ],
+  },
+  {
+    what: "the real file system",
+    names: [],
+    modules: ["fs", "fs/promises"],
+    members: [],
+    instead: "take a FileSystem (engines/storage/filesystem.ts), so that it can be simulated",
+    exemptions: [
+      TESTS,
+      SCRIPTS,
+      {
+        path: "engines/storage/machine.ts",
+        reason:
+          "implements the real FileSystem, and the folder lock, which is held on an open file",
+      },
+      { path: "engines/storage/mapped-tail.ts", reason: "is part of the real FileSystem" },
+      { path: "engines/storage/process-limits.ts", reason: "reads the limits from /proc" },
+      {
+        path: "engines/storage/save-file.ts",
+        reason: "preserves links, modes and owners, which the FileSystem interface does not expose",
+      },
+      {
+        path: "bench/fault-suite/",
+        reason: "damages files that native engines open directly",
+      },
+      {
+        path: "docs/examples/tiny-store.ts",
+        reason: "is an example store that keeps its own records in files",
+      },
+      {
+        path: "engines/conformance/parent-pipe.ts",
+        reason: "reports its progress to its parent process synchronously",
+      },
+      { path: "bench/doctor/environment.ts", reason: "describes the machine" },
+      { path: "bench/system/", reason: "reads user-supplied files, and creates folders" },
+      { path: "bench/methods/", reason: "checks and cleans the folders that a spec names" },
+      { path: "bench/spec/", reason: "finds presets, and the modules that a spec names" },
+      { path: "bench/live/live-page.ts", reason: "reads the page that it serves" },
+      {
+        path: "bench/plan/user-modules.ts",
+        reason: "follows imports through symbolic links, as Node does",
+      },
+      { path: "bench/cli/", reason: "checks and writes the folders that a command line names" },
+      GATE,
+      PROCESS_CLUSTER,
+      SERVER_PROCESSES,
+      FAULT_COMMANDS,
+      {
+        path: "bench/stores/served/server-folder.ts",
+        reason: "creates and removes the data directories of local servers",
+      },
+      {
+        path: "bench/stores/served/server-control.ts",
+        reason: "creates the private folder of the control channel",
+      },
+      {
+        path: "bench/stores/served/local-postgres.ts",
+        reason: "finds the PostgreSQL programs, and prepares the servers' data directories",
+      },
+      {
+        path: "bench/stores/served/local-cassandra.ts",
+        reason: "writes the configuration of Cassandra nodes",
+      },
+      { path: "bench/stores/served/cassandra-programs.ts", reason: "finds or downloads Cassandra" },
+      { path: "bench/stores/cluster-folder.ts", reason: "inspects the folder that the user names" },
+      RUNNER,
+      MICRO_THREADS,
+      GUARD,
+      { path: "reports/files/write.ts", reason: "writes reports to disk" },
+      { path: "reports/page/page.ts", reason: "reads chart.js from its package" },
+      { path: "reports/page/client-script.ts", reason: "reads the modules of a page's script" },
+      { path: "bench/publish/site.ts", reason: "maintains the directory of a results site" },
+    ],
+  },
+  {
+    what: "a write that can lose the file on a full disk",
+    names: ["fs.writeFileSync", "fs.writeFile", "fs.createWriteStream", "fs.copyFileSync"],
+    modules: [],
+    members: ["fs.writeFileSync", "fs.writeFile", "fs.createWriteStream", "fs.copyFileSync"],
+    instead:
+      "use saveFile (engines/storage/save-file.ts), which keeps " +
+      "the old contents if the write fails",
+    exemptions: [
+      TESTS,
+      SCRIPTS,
+      {
+        path: "engines/storage/save-file.ts",
+        reason: "writes in place if there is no alternative",
+      },
+      {
+        path: "bench/cli/commands/repair/cluster.ts",
+        reason: "writes to a folder that it has just created",
+      },
+      { path: "bench/cli/commands/sim/thread.ts", reason: "writes new files only" },
+      { path: "bench/fault-suite/", reason: "creates stores in order to damage them" },
+      MEMORY_GROUP,
+      RESTART,
+      PROCESS_CLUSTER,
+      { path: "bench/stores/served/", reason: "recreates its files whenever a server starts" },
+    ],
+  },
+  {
+    what: "the network",
+    names: ["fetch", "WebSocket"],
+    modules: ["net", "http", "https", "http2", "dgram", "tls", "dns", "dns/promises"],
+    members: [],
+    instead: "take a transport as a parameter",
+    exemptions: [
+      { path: "bench/faults/free-ports.ts", reason: "probes for free ports for new nodes" },
+      {
+        path: "bench/stores/served/local-redis.ts",
+        reason: "configures replication between its servers",
+      },
+      { path: "bench/stores/served/local-etcd.ts", reason: "queries its servers for their leader" },
+      {
+        path: "bench/stores/served/server-control.ts",
+        reason: "receives commands for local servers",
+      },
+      { path: "test/bench/stores/served/local-etcd.test.ts", reason: "writes to the etcd servers" },
+      { path: "bench/faults/", reason: "implements faulty links and misbehaving clients" },
+      { path: "bench/live/live-page.ts", reason: "serves the live page of an experiment" },
+      { path: "test/bench/live/", reason: "fetches the live page" },
+      { path: "cluster/server/http.ts", reason: "serves the metrics and status page of a node" },
+      { path: "test/bench/faults/", reason: "connects through the faulty links" },
+      {
+        path: "test/bench/cli/commands/cluster/cluster-up.test.ts",
+        reason: "occupies ports that a cluster needs",
+      },
+      { path: "cluster/transport/grpc/access.ts", reason: "controls access to the port of a node" },
+      { path: "test/cluster/server/", reason: "connects to nodes as a misbehaving client" },
+      { path: "bench/stores/served/etcd.ts", reason: "compares certificates with addresses" },
+      {
+        path: "test/bench/stores/served/postgres.test.ts",
+        reason: "trusts the certificate of its test server",
+      },
+      { path: "test/support/free-port.ts", reason: "finds an unused port" },
+      GUARD,
+    ],
+  },
+  {
+    what: "gRPC",
+    names: [],
+    modules: ["@grpc/grpc-js", "@grpc/proto-loader"],
+    members: [],
+    instead: "take a NodeNetwork (cluster/runtime.ts), or a client",
+    exemptions: [
+      { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
+      { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
+      { path: "bench/cli/flags/cluster-connection.ts", reason: "creates the client's credentials" },
+      { path: "bench/agents/", reason: "connects a runner to its agents" },
+      { path: "bench/stores/served/etcd.ts", reason: "etcd's API uses gRPC" },
+      SCRIPTS,
+      TESTS,
+    ],
+  },
+  {
+    what: "a child process",
+    names: [],
+    modules: ["child_process", "cluster"],
+    members: [],
+    instead:
+      "do the work in this process, or move it to the harness (engines/conformance/, bench/)",
+    exemptions: [
+      ...[
+        TESTS,
+        SCRIPTS,
+        CONFORMANCE_PROCESS,
+        ERROR_POSITION,
+        PACKAGE_INFO,
+        DB_BENCH,
+        PROCESS_CLUSTER,
+        SERVER_PROCESSES,
+        GATE,
+        GUARD,
+      ],
+      ...[FAULT_COMMANDS, SERVER_NETWORK, MICRO_THREADS],
+      {
+        path: "bench/fault-suite/recorded-cycles.ts",
+        reason: "traces a writing process with strace",
+      },
+      {
+        path: "bench/fault-suite/strace.ts",
+        reason: "checks whether strace works on this machine",
+      },
+      {
+        path: "bench/cli/commands/new/tarball.ts",
+        reason: "runs npm to pack ringbench for a new project",
+      },
+      { path: "bench/agents/local-agents.ts", reason: "starts agents on this machine" },
+      {
+        path: "bench/stores/served/cassandra-programs.ts",
+        reason: "runs Maven to download Cassandra",
+      },
+      RUNNER,
+      RESTART,
+      { path: "bench/system/reaper.ts", reason: "only another process can clean up after kill -9" },
+    ],
+  },
+  {
+    what: "a worker thread",
+    names: [],
+    modules: ["worker_threads"],
+    members: [],
+    instead: "take the executor of background work as a parameter",
+    exemptions: [
+      {
+        path: "engines/lsm/background.ts",
+        reason: "runs flushes and compactions off the thread that serves requests",
+      },
+      {
+        path: "engines/lsm/worker-thread.ts",
+        reason: "is the entry point of the LSM background thread",
+      },
+      { path: "engines/storage/process-limits.ts", reason: "workers keep fewer files open" },
+      {
+        path: "bench/run/worker/work-thread.ts",
+        reason: "keeps the main thread responsive to Ctrl-C during long tasks",
+      },
+      { path: "engines/threads/", reason: "lets several threads use an engine" },
+      { path: "engines/conformance/thread.ts", reason: "tests an engine from another thread" },
+      {
+        path: "engines/conformance/threads.ts",
+        reason: "starts the conformance suite's worker thread",
+      },
+      { path: "bench/agents/generators.ts", reason: "sends the load from several threads" },
+      {
+        path: "bench/agents/generator-thread.ts",
+        reason: "is the entry point of a load generator thread",
+      },
+      MICRO_THREADS,
+      { path: "test/engines/threads/", reason: "tests engines from several threads" },
+      GUARD,
+      GUARD_TEST,
+    ],
+  },
+  {
+    what: "SQLite",
+    names: [],
+    modules: ["sqlite"],
+    members: [],
+    instead: "use the SQLite engine in engines/native/",
+    exemptions: [
+      { path: "engines/native/sqlite.ts", reason: "is the SQLite adapter" },
+      { path: "test/engines/storage/lock-holder.ts", reason: "locks a folder as release 0.1 did" },
+      {
+        path: "bench/methods/gate/run-history.ts",
+        reason: "stores the runs of many commits in one SQLite file",
+      },
+      {
+        path: "test/bench/methods/gate/metrics.test.ts",
+        reason: "reads a history as earlier releases do",
+      },
+      { path: "test/engines/native/", reason: "records the adapter's calls to SQLite" },
+      GUARD,
+      GUARD_TEST,
+    ],
+  },
+  {
+    what: "a module load that cannot be analysed statically",
+    names: ["import()", "require", "process.getBuiltinModule"],
+    modules: [],
+    members: ["module.createRequire", "process.getBuiltinModule"],
+    instead: "import the module by a literal path, so that the tidy rules can follow the import",
+    exemptions: [
+      { path: "engines/user-module.ts", reason: "loads user-supplied engines and stores" },
+      {
+        path: "docs/examples/c-engine.ts",
+        reason: "reports a helpful error if node:ffi is unavailable",
+      },
+      {
+        path: "engines/native/package.ts",
+        reason: "loads optional packages, or reports that they are missing",
+      },
+      { path: "reports/page/page.ts", reason: "resolves the file of chart.js" },
+      {
+        path: "reports/files/draw-charts.ts",
+        reason: "runs the page's script, compiled for browsers",
+      },
+      { path: "engines/storage/xxhash.ts", reason: "resolves the binary of xxhash-wasm" },
+      {
+        path: "test/engines/storage/mapped-tail.test.ts",
+        reason: "uses node:ffi to test a full disk",
+      },
+      {
+        path: "engines/storage/machine.ts",
+        reason: "loads the optional native file lock, or its SQLite fallback",
+      },
+      {
+        path: "engines/storage/mapped-tail.ts",
+        reason: "falls back to ordinary writes if node:ffi is unavailable",
+      },
+    ],
+  },
+];
+
+/** Files that a tool requires to have a default export. */
+export const DEFAULT_EXPORT_FILES = ["vitest.config.ts"];
+
+/**
+ * Files that may have exports which only tests import: they either exist for tests, or contain a
+ * component that is tested in isolation.
+ */
+export const TEST_ONLY_EXPORT_FILES: readonly Exemption[] = [
+  { path: "docs/examples/", reason: "contains examples for engine authors, which tests run" },
+  { path: "engines/power-loss/", reason: "models power loss for stores that bypass FileSystem" },
+  {
+    path: "bench/measure/tree-model.ts",
+    reason: "its formulas are tested against a published example",
+  },
+  { path: "bench/cli/program.ts", reason: "tests run the command line in their own process" },
+  {
+    path: "cluster/repair/hash-trees.ts",
+    reason: "the algebraic properties of hash sums are tested directly",
+  },
+  {
+    path: "cluster/replication/coordinator.ts",
+    reason: "multi-key reads are tested without a node",
+  },
+  {
+    path: "cluster/versioning/found-values.ts",
+    reason: "the fast decoder is compared with the full decoder",
+  },
+  { path: "engines/hashlog/merger.ts", reason: "tests run merges of tombstones one at a time" },
+  {
+    path: "engines/hashlog/segments.ts",
+    reason: "tests damage segment files, and need their names",
+  },
+  { path: "engines/lsm/lsm.ts", reason: "back-pressure is tested without a store" },
+  { path: "engines/lsm/table-writer.ts", reason: "tables are written without a store" },
+  { path: "engines/lsm/table.ts", reason: "the block cache is tested without tables" },
+  {
+    path: "engines/memory/hot-records.ts",
+    reason: "pages of hot values are tested without a store",
+  },
+  { path: "engines/native/leveldb.ts", reason: "group commit is tested with a fake binding" },
+  {
+    path: "engines/native/native-engine.ts",
+    reason: "the handling of binding errors is tested without the bindings",
+  },
+  { path: "engines/native/rocksdb.ts", reason: "multi-key reads are tested with a fake binding" },
+];
