@@ -18,7 +18,7 @@ export interface ProgressStream {
 export interface CliContext {
   readonly clock: Clock;
   readonly timer: Timer;
-  /** Replaces the executor in tests. */
+  /** Replaces the function that runs one trial of an engine; set only by tests. */
   readonly executeTrial?: ExecuteTrial | undefined;
   /** How the user invokes this program; used as the prefix of suggested commands. */
   readonly program: string;

@@ -40,7 +40,7 @@ export async function printSchema(
   const { z } = await import("zod");
   const { DOCUMENTS } = await import("../../reports/model/documents.ts");
   const { title, schema } = typeof document === "string" ? DOCUMENTS[document] : document;
-  // Only the input side of a schema allows additional fields.
+  // With `io: "input"`, the schema allows additional fields; with "output", zod would forbid them.
   const printed = { title, ...z.toJSONSchema(schema, { io: "input" }) };
   context.out(`${JSON.stringify(printed, null, 2)}\n`);
 }

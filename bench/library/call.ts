@@ -45,6 +45,7 @@ let queue: Promise<unknown> = Promise.resolve();
 
 export class LibraryCall {
   readonly #options: Options;
+  /** Option and spec field names, which replace the matching flags in error messages. */
   readonly #names: readonly string[];
   /** Aborted, with the error as its reason, if `onEvent` throws. */
   readonly #listenerFailure = new AbortController();
@@ -82,6 +83,7 @@ export class LibraryCall {
     throw new BenchError(reason, { code: "RUN_FAILED", exitCode: Exit.failed, result });
   }
 
+  /** Lists the runs without measuring. `leftOut` gives the reasons for skipped combinations. */
   plan(method: Method<unknown>) {
     return this.#enqueue((context) => {
       return planBenchmark(method, context, async ({ runs, leftOut }, describe) => ({

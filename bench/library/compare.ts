@@ -48,10 +48,12 @@ export interface Comparison {
 export function compare(results: Result | readonly Result[], ...others: never[]): Comparison[] {
   if (others.length > 0)
     throw createUsageError("pass several results as one array: compare([a, b])");
+  // Computed rows hold the metrics of an algorithm rather than of a store, so they are not ranked.
   const measured = listResults(results).map(omitComputedRows);
   if (measured.some(({ choices = {} }) => Object.keys(choices).length > 0)) {
-    // These commands stop sampling as soon as the outcome is clear, which invalidates a test that
-    // assumes a fixed number of runs.
+    // The commands `choose` and `start` record their engine rankings in `choices`. They stop
+    // sampling as soon as the outcome is clear, which invalidates a test that assumes a fixed
+    // number of runs.
     throw createUsageError(
       "a result of choose or start already has verdicts; read its `choices` field",
     );
@@ -60,6 +62,7 @@ export function compare(results: Result | readonly Result[], ...others: never[])
   return sets.map((set) => toComparison(computeSetVerdict(set)));
 }
 
+/** `places` lists the ranks, best first, each with the stores that share it. */
 function toComparison({ set, metric, places, text, compare }: SetVerdict): Comparison {
   const groups = places.flat().map(({ group }) => group);
   const pairs = groups.flatMap((a, i) => {

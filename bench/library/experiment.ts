@@ -12,6 +12,7 @@ import { withFileContext } from "../spec/experiment-input.ts";
 import { UsageError } from "../system/usage.ts";
 import { checkCodeUnchanged } from "./loaded-code.ts";
 
+/** Returns the function that validates and plans the experiment, and prepares it to be run. */
 export function createMethod(
   spec: unknown,
   { dir, keep, allowCommands }: Pick<ExperimentOptions, "dir" | "keep" | "allowCommands">,

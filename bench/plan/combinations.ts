@@ -56,7 +56,10 @@ export interface Combination extends EntryNames {
   readonly properties: Readonly<Record<string, string | number | boolean>>;
   readonly load: OneOfEach<Omit<LoadLists, "highest">> & Pick<LoadLists, "highest">;
   readonly store?: PlannedStore;
-  /** If present, all other fields are ignored. */
+  /**
+   * For target `computed`: the algorithm to evaluate, without a store. If present, all other fields
+   * are ignored.
+   */
   readonly computed?: Computation;
   /** The following four fields are absent for a single engine; a database has only `faults`. */
   readonly cluster?: OneOfEach<Unnamed<Groups["cluster"][number]>>;
@@ -173,6 +176,7 @@ function toAliasField(group: string, as: string | undefined): EntryNames {
   return as === undefined ? {} : { [`${group}.as`]: as };
 }
 
+/** `own` holds the engine-specific settings. */
 function expandEngine(
   { name, own, as }: Groups["engine"][number],
   path: Path,
@@ -368,8 +372,8 @@ function buildWorkload(combination: Combination): RunWorkload {
     compressionRatio,
     ...more
   } = others;
-  // Omit a ratio that equals the default, so that journals, kept stores and comparisons treat the
-  // run as identical to one that does not specify it.
+  // Omit a ratio that equals the default, so that the run counts as identical to one without a
+  // ratio when a benchmark is resumed, a loaded store is reused, or results are compared.
   const isDefault =
     compressionRatio === undefined || compressionRatio === getDefaultCompressionRatio(name);
   const applicable = keepApplicable(target, "workload", {
@@ -410,7 +414,7 @@ function keepApplicable<Values extends object>(
   return Object.fromEntries(applicable) as Values;
 }
 
-/** Returns the single engine run of a part in which every list has exactly one value. */
+/** Returns the only engine run for settings in which every list has exactly one value. */
 export function getSingleRun(part: PartSettings): RunSettings {
   return makeRun(getSingleCombination(part), undefined);
 }
@@ -423,6 +427,7 @@ export function getSingleCombination(part: PartSettings): Combination {
   return listCombinations({ value: "engine", paths: [] }, part)[0]!.value;
 }
 
+/** In the result, `offer` is the load model: a closed loop, or an open loop with its rate. */
 function buildLoad(
   { rate, arrivals, highest, thinkTime, ...others }: Combination["load"],
   target: TargetKind,
@@ -452,6 +457,7 @@ function buildLoadModel({ rate, arrivals, highest, thinkTime }: LoadModelSetting
 
 type FileFault = NonNullable<Combination["faults"]>["timeline"][number];
 
+/** `of` names the affected nodes or data centres. */
 function buildFault({ kind, of = [], at, for: forMs, factor, run, undo }: FileFault): RunFault {
   return {
     kind,

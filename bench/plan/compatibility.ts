@@ -170,6 +170,7 @@ function checkStore({ store, faults, memoryBytes }: RunSettings): Incompatibilit
     const reason = `${store.start} supports at most ${nodes.max} nodes here, got ${counts.nodes}`;
     return { reason, at: "nodes", alternativeCause: "replicas" };
   }
+  // Whether the servers must be set up so that the network between them can be partitioned.
   const canCut = faults.some(({ kind }) => kind === "partition");
   const reason = findIncompatibility?.({ ...counts, canCut });
   return reason === undefined ? undefined : { reason, at: "nodes" };
@@ -344,6 +345,7 @@ function listNodeNames({ cluster, store }: RunSettings): string[] {
   return names(`${store.start}-`, nodes * (1 + replicas));
 }
 
+/** Checks the names of the nodes or data centres that a fault affects (`of`). */
 function checkFaultTargets(
   { kind, of }: RunFault,
   nodes: ReadonlySet<string>,
@@ -483,6 +485,7 @@ function tryWorkload(
       properties,
       clients,
       seed: 1,
+      // The workload is created for the first of `cores` load generators.
       lane: { index: 0, count: cores },
       trace,
       compressionRatio: workload.compressionRatio,

@@ -57,7 +57,10 @@ export async function findChangedDefaults(earlier: EngineDefaults = {}): Promise
   return changed;
 }
 
-/** Adds `defaults` to the engines of an experiment file or part; explicit settings still win. */
+/**
+ * Adds `defaults` to the engines of an experiment file, or of one of its sub-experiments (`parts`).
+ * Explicit settings take precedence.
+ */
 export function applyEngineDefaults(part: RawSettings, defaults: ChangedDefaults): RawSettings {
   const engines = [part.engine ?? []].flat().map((entry: unknown) => {
     const { name, ...own } = (typeof entry === "object" ? entry : { name: entry }) as RawSettings;

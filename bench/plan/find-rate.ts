@@ -16,6 +16,7 @@ const CONVERGENCE_RATIO = 1.1;
 
 /** Limits in milliseconds, at least one. */
 export type RateSearch = { readonly [Name in (typeof PERCENTILES)[number]]?: number } & {
+  /** The rate that is tried first, in operations per second. */
   readonly from: number;
   /** Maximum number of tries, at least 1. */
   readonly tries: number;
@@ -58,6 +59,7 @@ export async function findRate(
   }
   const limits = formatLatencyLimits(search);
   const note = `highest rate with ${limits} among those tried: ${tried.join(", ")}`;
+  // An open loop is marked invalid if the load generator could not keep to its schedule.
   const isGeneratorBound = worst?.loop.kind === "open" && worst.loop.invalid;
   const caveats = isGeneratorBound
     ? ["above that rate, the load generator was also a bottleneck"]

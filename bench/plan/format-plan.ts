@@ -43,7 +43,7 @@ export function withFactors(
 }
 
 /**
- * Summarizes the plan in a few lines.
+ * Summarizes the plan in a few lines. `leftOut` holds the reasons for skipped combinations.
  *
  * @param left the runs that have not completed yet
  * @param leftMs the estimated duration of those runs

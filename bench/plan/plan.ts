@@ -1,6 +1,6 @@
 // Plans the runs of an experiment.
 //
-// For each of its parts:
+// For each of its parts (sub-experiments):
 //  1. For each target, build the Cartesian product of the lists of settings.
 //  2. Skip the combinations that cannot run, recording the reason. A value that works in no
 //     combination is an error in the file.
@@ -40,7 +40,10 @@ import type { PlannedRun } from "./planned-run.ts";
 export interface ExperimentRun extends PlannedRun {
   /** Settings in which the run differs from others; equal for its repeats. */
   readonly factors: Factors;
-  /** Parameters of the search for the highest rate, which starts at the rate in `offer`. */
+  /**
+   * Parameters of the search for the highest rate, which starts at the rate of the load model
+   * (`offer`).
+   */
   readonly search?: RateSearch;
 }
 
@@ -190,7 +193,10 @@ async function findUnknownSettings(
   return (await Promise.all(problems)).flat();
 }
 
-/** Lists a part's runnable configurations. Rejects with ExperimentError if a value is in none. */
+/**
+ * Lists a part's runnable configurations. Rejects with ExperimentError if a listed value occurs in
+ * no runnable configuration.
+ */
 async function listRunnableConfigurations(
   part: ExperimentPart,
   engines: ReadonlyMap<string, Capabilities>,

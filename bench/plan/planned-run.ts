@@ -95,11 +95,12 @@ export interface PlannedStore {
   readonly space?: string;
 }
 
-/** How the store is loaded: the resolved form of the `load` settings. */
+/** The load that clients put on the store: the resolved form of the `load` settings. */
 export interface PlannedLoad {
   readonly clients: number;
   /** Number of load generators; absent if not specified, which means one. */
   readonly cores?: number;
+  /** The offered load: a closed loop, or an open loop with its rate and arrival process. */
   readonly offer: LoadModel;
   /** Whether writes to an engine wait until no compaction is due. Default: false. */
   readonly waitForCompactions?: boolean;
@@ -120,7 +121,10 @@ export interface PlannedRun extends PlannedLoad {
   /** The alias of the engine's entry in an experiment file, used to label the row. */
   readonly as?: string;
   readonly store?: PlannedStore;
-  /** For target `computed`, in which case the other fields are placeholders. */
+  /**
+   * For target `computed`: the algorithm to evaluate without a store. The other fields are then
+   * placeholders.
+   */
   readonly computed?: Computation;
   /** Engine-specific settings, which apply to every node. */
   readonly engineSettings: EngineOptions["settings"];

@@ -11,6 +11,7 @@ type RunOfPart = PlannedRun & { readonly factors: Readonly<Record<string, unknow
 
 /**
  * Returns the experiment in file syntax with all defaults filled in, so that `run` can rerun it.
+ * `parts` are its sub-experiments, and `gate` lists the metrics that the regression gate checks.
  */
 export function buildRecordedExperiment(
   { title, seed, gate, claims, parts }: Experiment,

@@ -47,7 +47,10 @@ function hashFiles(names: readonly string[]): CodeFile[] {
   });
 }
 
-/** A module without imports keeps its own hash, as in the journals of earlier releases. */
+/**
+ * Combines the hashes of a module and its imports. A module without imports keeps its own hash, so
+ * that benchmarks interrupted under earlier releases can still be resumed.
+ */
 export function combineHashes(files: readonly Pick<UserModule, "sha256">[]): string {
   const hashes = files.map(({ sha256 }) => sha256);
   return hashes.length === 1 ? hashes[0]! : computeSha256(hashes.join(" "));

@@ -26,7 +26,10 @@ const OPTIONAL_GROUPS: ReadonlySet<string> = new Set([
   "staleness",
 ]);
 
-/** @param part the part as written in the file, including the settings that it inherits */
+/**
+ * @param part one sub-experiment of the file (an entry of `parts`, or the entire file) as written,
+ *        including the settings that it inherits
+ */
 export function expandDefaults(part: Raw, targets: readonly TargetKind[]): Raw {
   // A part may inherit settings that apply only to the targets of other parts.
   const applicable = Object.entries(part).filter(([name]) => {

@@ -20,7 +20,7 @@ export interface Experiment {
   readonly gate: readonly string[] | undefined;
   /** Claims to evaluate against the results; undefined if the experiment only measures. */
   readonly claims: readonly LocatedClaim[] | undefined;
-  /** Parts of the experiment, at least one. */
+  /** The sub-experiments, at least one. Each inherits the top-level settings of the file. */
   readonly parts: readonly ExperimentPart[];
 }
 
@@ -107,7 +107,10 @@ export function experimentJsonSchema(): object {
   return { title, ...z.toJSONSchema(fileSchema.extend(SAVED_COMMANDS), { io: "input" }) };
 }
 
-/** Placeholder for target `computed`, the only target that does not require a workload. */
+/**
+ * Placeholder for target `computed`, which evaluates an algorithm without a store, and is the only
+ * target that does not require a workload.
+ */
 const NO_WORKLOAD = { workload: "none" };
 
 function parsePart(data: RawSettings, locator: PartLocator): ExperimentPart {

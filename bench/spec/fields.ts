@@ -24,6 +24,7 @@ export type FileSpec = Readonly<Record<string, string | readonly string[]>>;
 export interface Field {
   /** The flag as shown in the help: `--scan-length <n>`. A boolean flag has no value. */
   readonly flag: string;
+  /** The description in the help. */
   readonly text: string;
   readonly default?: string;
   /** Whether the flag may be repeated to collect several values. The default is then empty. */

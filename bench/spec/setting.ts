@@ -20,7 +20,7 @@ interface SettingInfo {
 }
 
 export interface Setting extends SettingInfo {
-  /** The setting's path within a part of an experiment file: `load.clients`. */
+  /** The setting's path in an experiment file, or in one of its `parts`: `load.clients`. */
   readonly path: string;
   /** Whether this is a group that only contains other settings. */
   readonly isGroup: boolean;

@@ -56,7 +56,7 @@ const engineSetting = z
 /** The optional alias that an entry of any group can have. */
 const as = name.exactOptional().describe("Name of the entry in results, claims and charts.");
 
-/** The engine validates its own settings. */
+/** An engine and its engine-specific settings (`own`), which the engine itself validates. */
 const engine = z
   .object({
     name: z.string().describe("The name of the engine, or the path of its module."),
@@ -240,6 +240,7 @@ const ramp = settings({
 });
 
 const limit = () => duration({ min: 0.001 }).exactOptional();
+/** Settings of the search for the highest rate that stays within the latency limits. */
 const highest = settings({
   p50: limit(),
   p95: limit(),
@@ -362,6 +363,7 @@ const store = settings({
 
 const CLUSTER_TARGETS = ["sim", "process", "processes", "remote"] as const;
 
+/** The settings of one "part": a sub-experiment under `parts`, or a file that has no `parts`. */
 const part = {
   repeat: setting(count({ min: 1, max: 10_000 }).prefault(1), {
     flag: "--repeat <n>",
@@ -431,7 +433,10 @@ const part = {
     oneOrMore(withShorthand(consistency, "level", "expected a level, or {r: 2, w: 2}")).prefault(
       {},
     ),
-    { text: "How many replicas must respond to a read and to a write.", targets: CLUSTER_TARGETS },
+    {
+      text: "How many replicas must respond to a read and to a write.",
+      targets: CLUSTER_TARGETS,
+    },
   ),
   workload: setting(
     oneOrMore(withShorthand(workload, "name", "expected a workload, or its settings")),
@@ -452,7 +457,8 @@ const part = {
       )
       .prefault([]),
     {
-      text: "Faults to inject. To compare several lists, name them: {healthy: [], killed: [...]}.",
+      text:
+        "Faults to inject. To compare several lists, name them: " + "{healthy: [], killed: [...]}.",
       default: "none",
       targets: [...CLUSTER_TARGETS, "store"],
     },

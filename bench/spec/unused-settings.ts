@@ -4,7 +4,7 @@ import type { SettingProblem } from "./explain.ts";
 import { SETTINGS } from "./table.ts";
 import type { TargetKind } from "./targets.ts";
 
-/** @param part the part as written in an experiment file */
+/** @param part the settings of one sub-experiment, as written in an experiment file */
 export function findUnusedSettings(
   part: Readonly<Record<string, unknown>>,
   targets: readonly TargetKind[],

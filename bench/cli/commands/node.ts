@@ -78,6 +78,7 @@ async function runNode(context: CliContext, config: NodeConfig, isJson: boolean)
     context.warn(line);
     ended.resolve(exit);
   };
+  // Lets the autoscaler start and stop nodes through the parent process, if there is one.
   const provider = createParentProvider();
   const { signal } = interrupt;
   const runtime = createRuntimeWithoutNetwork(config.id, context);
@@ -85,6 +86,7 @@ async function runNode(context: CliContext, config: NodeConfig, isJson: boolean)
     signal,
     config,
     runtime,
+    // Schedules work for a later tick of the event loop.
     turns: timer,
     ringRandom: new Random(1),
     engine: await loadEngine(config.engine),

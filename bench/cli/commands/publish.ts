@@ -1,4 +1,6 @@
-// `ringbench publish`: adds results to a site, withdraws them, and checks contributions.
+// `ringbench publish`: adds results to a site, withdraws them, and checks contributions (result
+// files submitted for publication). A result's "address" is its permanent id on the site, such as
+// 2026-01-31-5f3a9c1e07. A result is "sound" if the checks find no errors in it.
 
 import path from "node:path";
 import { Command } from "commander";
@@ -39,7 +41,7 @@ Without results, it rebuilds all pages or, with --check, checks all results on t
 interface PublishFlags {
   readonly to?: string;
   readonly by?: string;
-  /** Comma-separated stores that the publisher develops, as a conflict of interest. */
+  /** Comma-separated stores that the publisher develops, declared as a conflict of interest. */
   readonly makerOf?: string;
   readonly corrects?: string;
   readonly withdraw?: string;
@@ -111,8 +113,8 @@ const PROBLEMS_MAX = 10;
 
 function checkAll(context: CliContext, given: readonly string[], flags: PublishFlags): Exit {
   const site = flags.to === undefined ? undefined : openExistingSite(flags.to);
-  // A pull request may also contain correction or withdrawal notices, which `checkNotices` checks
-  // together.
+  // A pull request may also contain correction or withdrawal notices. They are skipped here, since
+  // `checkNotices` checks all notices of the site.
   const resultFiles = given.filter((file) => site === undefined || !file.endsWith(".notice.json"));
   const files =
     given.length > 0 ? resultFiles : site!.listAddresses().map((each) => site!.getResultFile(each));

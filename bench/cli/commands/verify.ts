@@ -101,8 +101,8 @@ function formatStore({ dir, engine, clean, recordsChecked }: VerifiedStore): str
   return `${dir}: ${engine}, ${formatCount(recordsChecked)} records, ${verdict}`;
 }
 
-function formatProblem({ file, offset, message, cure }: FolderProblem): string[] {
-  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${cure}`];
+function formatProblem({ file, offset, message, cure: fix }: FolderProblem): string[] {
+  return [`PROBLEM ${file}, offset ${offset}`, `  ${message}`, `  fix: ${fix}`];
 }
 
 function formatNote({ file, message }: FolderNote): string {

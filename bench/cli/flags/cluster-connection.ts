@@ -40,6 +40,7 @@ export function connectToCluster(
 ): Promise<Connection> {
   const world = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
   const addresses = readClusterAddresses(flags);
+  // `turns` schedules work for a later tick of the event loop.
   return connect(
     { ...world, turns: context.timer },
     { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) },

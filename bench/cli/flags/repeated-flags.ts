@@ -18,7 +18,7 @@ export class RepeatedFlags {
   /** The values of each flag in the order given; none for a switch. */
   readonly #values = new Map<Option, string[]>();
 
-  /** Applies the rules when the commands parse their arguments. */
+  /** Applies the three rules in the file comment when the commands parse their arguments. */
   constructor(commands: Iterable<Command>) {
     for (const command of commands) {
       for (const option of command.options) {

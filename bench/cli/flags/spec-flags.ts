@@ -1,4 +1,5 @@
-// Turns the fields of a spec into flags, and the given flags back into a spec.
+// Turns the fields of a spec (a command's inputs, by name) into flags, and the given flags back
+// into a spec.
 
 import { type Command, Option } from "commander";
 import { type Field, getSpecName, type Spec } from "../../spec/fields.ts";

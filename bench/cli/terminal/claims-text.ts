@@ -1,4 +1,5 @@
-// Formats the claims of a result for the terminal, and derives the exit code from their verdicts.
+// Formats the claims of a result for the terminal, and derives the exit code from their verdicts. A
+// claim is an assertion about the measurements, such as `lsm opsPerSec > 1.5x lmdb`.
 
 import {
   describeAgreement,

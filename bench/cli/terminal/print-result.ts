@@ -72,6 +72,7 @@ const RATE_HEAD = ["engine", "runs", "ops/s", "range"];
 const LATENCY_HEAD = ["p50", "p99", "p99.9", "max", "errors"];
 
 function formatResult(fullResult: Result): string {
+  // "Computed" rows hold the metrics of an algorithm, such as key placement, and involve no store.
   const computed = createComputedTables(fullResult).flatMap(({ title, head, rows, legend }) => {
     return [title, ...alignCells([head, ...rows]), "", ...legend, ""];
   });
@@ -79,6 +80,7 @@ function formatResult(fullResult: Result): string {
   if (result.rows.length === 0)
     return joinWithPlainSpaces([...computed, ...formatClaimsTable(fullResult)]);
   const labels = labelResults([result]);
+  // A subject is one of the things being compared: an engine, a cluster or a database.
   const subjects = shortenStoreNames(listReportSubjects([result], labels));
   const sets = buildComparisonSets([result], subjects);
   const tables = sets.map((set) => {
@@ -100,6 +102,7 @@ function formatResult(fullResult: Result): string {
     (text) => `Note: ${toSingleLine(text)}`,
   );
   const gap = checkLines.length + warnings.length > 0 ? [""] : [];
+  // A result that mixes different kinds of store has its own summary instead of the usual verdict.
   const mixed = summarizeMixedStores(sets);
   const verdict = toSingleLine(mixed?.text ?? formatOverallVerdict(sets.map(computeSetVerdict)));
   const cores = describeCoreScaling(sets).map(toSingleLine);
@@ -130,6 +133,7 @@ function formatSetTable(set: ComparisonSet): string {
   const staleHead = hasStaleReads ? ["stale reads"] : [];
   const hasLostWrites = set.groups.some(({ rows }) => countLostWrites(rows) > 0);
   const lostHead = hasLostWrites ? ["lost writes"] : [];
+  // The settled rate includes the time needed to finish the compactions that the run caused.
   const hasSettledRate = set.groups.some(({ rows }) => rows.some((row) => row.settled));
   const settledHead = hasSettledRate ? ["with compaction"] : [];
   const metric = chooseRankingMetric(set);
@@ -156,7 +160,7 @@ function formatSetTable(set: ComparisonSet): string {
   return [head, ...withStats].join("\n");
 }
 
-/** Counts the acknowledged writes that the store lost, over all repeats. */
+/** Counts the acknowledged writes that the store lost (`gone`), over all repeats. */
 function countLostWrites(rows: readonly Row[]): number {
   return rows.reduce((sum, { staleness }) => sum + (staleness?.gone ?? 0), 0);
 }

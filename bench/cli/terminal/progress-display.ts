@@ -252,6 +252,7 @@ export class ProgressDisplay {
   }
 
   #summarize(row: Row): string {
+    // Only rows that evaluate an algorithm without a store have `figures`, their computed metrics.
     if (row.figures !== undefined) return sanitizeTerminalLine(formatComputedValues(row));
     if (row.invalid) return this.#red(sanitizeTerminalLine(row.failure!));
     if (isAllFailed(row)) return this.#red(`all ${formatCount(row.operations)} operations failed`);
@@ -337,6 +338,7 @@ function formatPercentDone(fraction: number): string {
   return `${Math.floor(100 * Math.min(1, fraction))} %`;
 }
 
+/** `more` is optional text that the phase appends to its throughput. */
 function formatSpeed({ opsPerSec, more }: Progress): string {
   return `${formatRate(opsPerSec)} ops/s${more === undefined ? "" : `, ${more}`}`;
 }

@@ -1,4 +1,5 @@
-// Builds the answer of `choose`: the recommended engine, and how certain the recommendation is.
+// Builds the answer of `choose`: the recommended engine, and how certain the recommendation is. A
+// row's `wishes` are the user's requirements with their verdicts; `wish` is the text of one.
 
 import type { Choice, ChoiceRow, EvaluatedRequirement } from "../../../reports/model/choice.ts";
 import {

@@ -1,5 +1,8 @@
 // The output of `choose`: a single answer, or one per combination of the listed values. Each such
 // combination is called a question (questions.ts).
+//
+// `--try` has two stages: it screens all tuning profiles (`tried`), and then confirms the best
+// settings on freshly loaded stores (`proof`).
 
 import type { EngineProfile } from "../../../engines/engine.ts";
 import { findMissedReads } from "../../../reports/analysis/validity.ts";
@@ -36,6 +39,7 @@ export interface PreparedQuestion extends Question, Pick<InstalledEngines, "skip
 export interface AnsweredQuestion {
   /** The question that this answers. */
   readonly asked: PreparedQuestion;
+  /** The ranking of the engines, and the recommendation. */
   readonly choice: Choice;
   readonly rows: readonly Row[];
   /** Whether every engine failed. */
@@ -117,6 +121,7 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
   const [{ asked, tuning }] = answers as readonly [AnsweredQuestion];
   const others = formatProfileLines(tuning!);
   const better = answers.filter((each) => each.tuning!.verdict === "better");
+  // The report workloads whose measurements confirm a gain.
   const proved = better.map((each) => listWorkloads(each)[0]!.name);
   const hasSameRatio = answers.every(
     (each) => each.asked.compressionRatio === asked.compressionRatio,
@@ -179,6 +184,7 @@ function createTuningDocument(answered: AnsweredQuestion): TuningDocument {
     scale: asked.scale,
     noise: tried.noise,
     compressionRatio: asked.compressionRatio,
+    // The number of trials per candidate in each stage.
     starts: { profiles: tried.choice.starts, proof: proof?.choice.starts ?? 0 },
   };
 }

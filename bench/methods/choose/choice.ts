@@ -1,5 +1,6 @@
 // Builds the `Choice` that `ringbench choose` outputs: a row per engine, their ranking, and the
-// answer.
+// answer. Some fields have historical names: `starts` are the trials (engine processes), `wishes`
+// the user's evaluated requirements, and `misses` the requirements that an engine fails.
 
 import { computeSpread } from "../../../reports/analysis/groups.ts";
 import { DISK_BYTES, mergeP99, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
@@ -25,6 +26,7 @@ interface ChoiceOptions {
   /** The workload that the choice is for. */
   readonly workload: string;
   readonly requirements?: readonly Requirement[];
+  /** The trials of the no-op engine, which measure the overhead of the harness. */
   readonly harness?: EngineRecord | undefined;
   /** The fraction of the allowed error rate that this analysis may spend. */
   readonly errorFraction?: number;
@@ -138,6 +140,7 @@ export function buildChoiceRow(record: EngineRecord, workload: string): ChoiceRo
     ...name,
     address: address === undefined ? undefined : redactPasswords(address),
     operations,
+    // `opsPerSec` includes the time to finish pending compactions; `opsPerSecBusy` excludes it.
     opsPerSec: geometricMean(rows.map(getSettledRate)),
     opsPerSecBusy: geometricMean(rows.map(({ opsPerSec }) => opsPerSec)),
     readP99Ns: mergeP99(rows, "reads"),

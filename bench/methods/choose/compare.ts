@@ -1,5 +1,6 @@
-// Answers one question by comparing its engines. The answer includes the throughput curve over
-// memory limits, and how resource use grows with the data.
+// Answers one question (one combination of the settings of `choose`) by comparing its engines. The
+// answer includes the throughput curve over memory limits, and how resource use grows with the
+// data. An engine's `starts` are its completed trials, and a question's `bounds` its memory limits.
 
 import type { Choice, ChoiceRow, CurvePoint } from "../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
@@ -48,16 +49,21 @@ export function isLocal({ server }: ComparedEngine): boolean {
   return server === undefined;
 }
 
+/** `unreached` lists the servers that a dry run does not connect to. */
 function countEngines({ engines, unreached = [] }: PreparedQuestion): number {
   return engines.length + unreached.length;
 }
 
-/** Counts the engines and servers that still have to be loaded with records. */
+/**
+ * Counts the engines and servers that still have to be loaded with records. A store kept from an
+ * earlier command has `changes` once it is loaded.
+ */
 function countLoads(question: PreparedQuestion): number {
   const loaded = question.engines.filter(({ kept }) => kept?.changes !== undefined);
   return countEngines(question) - loaded.length;
 }
 
+/** Chooses how long each trial warms up and measures. */
 export function chooseComparisonShape(question: PreparedQuestion): TrialShape {
   const { traffic, seconds } = question;
   return chooseShape(traffic.isWriting, seconds / ROUNDS_MIN / countEngines(question));

@@ -10,7 +10,10 @@ interface SharedSettings extends Pick<TrialSettings, "load" | "cold"> {
   readonly workload: ComparedWorkload;
 }
 
-/** Extracts the settings of each trial from an experiment part. Throws UsageError. */
+/**
+ * Extracts the settings of each trial from settings parsed as in an experiment file. Throws
+ * UsageError.
+ */
 export function readTrialSettings(part: PartSettings): SharedSettings {
   const { workload, cold } = getSingleRun(part);
   const { operations: _, warmupOperations: __, ...compared } = workload;

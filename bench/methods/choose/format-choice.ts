@@ -1,5 +1,5 @@
-// Formats a choice as text: the answer, a row per engine, and the reason why each other engine was
-// not recommended.
+// Formats a `Choice`, the outcome of `ringbench choose`, as text: the recommendation, a row per
+// engine, and the reason why each other engine was not recommended.
 
 import { listChoiceColumns } from "../../../reports/analysis/choice-metrics.ts";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -12,7 +12,7 @@ import {
 import { ABSENT, alignCells, formatBytes, formatRate } from "../../../reports/text/format.ts";
 
 export function formatChoice(choice: Choice): string {
-  const { answer, rows, harness, starts } = choice;
+  const { answer, rows, harness, starts: trials } = choice;
   const all = harness === undefined ? rows : [...rows, { ...harness, engine: "(null)" }];
   const metrics = listChoiceColumns(all);
   const cells = all.map((row) => [
@@ -27,7 +27,7 @@ export function formatChoice(choice: Choice): string {
     ...cells,
   ]);
   const notes = [
-    `Each engine ran ${starts} trials.`,
+    `Each engine ran ${trials} trials.`,
     ...(harness === undefined ? [] : ["(null) is the overhead of the harness alone."]),
     ...(cells.flat().includes(ABSENT) ? [`${ABSENT} marks a value that is not available.`] : []),
   ];

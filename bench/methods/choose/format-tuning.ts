@@ -1,5 +1,9 @@
 // Formats the output of `choose --try`: the recommendation, its resource cost, and the outcome for
-// each profile. The "proof" is the confirmation stage described in tuning.ts.
+// each profile.
+//
+// `tried` is the first stage, which screens all profiles. `proof` is the second, which confirms the
+// best settings on freshly loaded stores (tuning.ts). A candidate's `misses` are the user's
+// requirements that it fails.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import {

@@ -15,6 +15,7 @@ export const GROWTH_DATA_BYTES_MIN = 128 * 2 ** 20;
 /** Measured trials on the smaller store. With only two, the t-interval is too wide to be useful. */
 export const GROWTH_ROUNDS = 3;
 
+/** Returns one summary row for each trial (`starts`) of each engine. */
 export function listTrialRows(records: readonly EngineRecord[], workload: string): ChoiceRow[] {
   return records.flatMap((record) => {
     return record.starts.map((trial) => buildChoiceRow({ ...record, starts: [trial] }, workload));

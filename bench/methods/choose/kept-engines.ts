@@ -1,4 +1,5 @@
-// Assigns kept stores (`--keep DIR`) to the engines that `choose` compares.
+// Assigns kept stores to the engines that `choose` compares. With `--keep DIR`, loaded stores are
+// kept in that folder, so that later benchmarks can skip the load.
 
 import type { KeptStores } from "../../run/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";

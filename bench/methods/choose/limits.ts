@@ -16,13 +16,19 @@ interface MemoryBound {
   readonly cacheBytes: number;
 }
 
-/** The fields of a question that determine how much disk space and memory it requires. */
+/**
+ * The fields that determine the required disk space and memory of a question, which is one
+ * combination of the settings of `choose`.
+ */
 export interface SizedQuestion {
   readonly workload: ComparedWorkload;
   readonly run: { readonly cacheBytes: number };
   readonly servers: readonly unknown[];
   readonly dataBytes: number;
-  /** The answer applies to the first limit. The rest, in descending order, form the curve. */
+  /**
+   * The memory limits. The recommendation applies to the first. The rest, in descending order, are
+   * measured for the curve of throughput over memory.
+   */
   readonly bounds: readonly MemoryBound[];
   readonly requirements: readonly Requirement[];
   readonly dataParent: string;
@@ -62,7 +68,7 @@ export function checkDisk(question: SizedQuestion, stores: number, isTuning = fa
   throw new UsageError(
     `${flag}: ${subject} ${formatMegabytes(dataBytes * stores * DISK_SPACE_FACTOR)} ` +
       `including space for compactions, but ${findExistingAncestor(dataParent)} has ` +
-      `${formatMegabytes(getFreeDiskBytes(dataParent))} free: ${suggestions.join("; ")}` +
+      `${formatMegabytes(getFreeDiskBytes(dataParent))} free: ` +
       suggestions.join("; "),
   );
 }

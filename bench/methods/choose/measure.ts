@@ -13,6 +13,8 @@ const READING_SECONDS = { min: 0.2, max: 1.2 };
 const WRITING_SECONDS = 2;
 
 /**
+ * Chooses how long a trial warms up and measures.
+ *
  * @param seconds the time budget for one trial of one engine; only read-only trials are shortened
  */
 export function chooseShape(isWriting: boolean, seconds: number): TrialShape {
@@ -36,7 +38,7 @@ export async function measureHarness(
   const harness = new SideBySide({ ...unlimited, engines, durability: "memory", stage: "harness" });
   try {
     await harness.runRounds(stopAfter(1));
-    return harness.records.find(({ starts }) => starts.length > 0);
+    return harness.records.find(({ starts: trials }) => trials.length > 0);
   } finally {
     harness.close();
   }

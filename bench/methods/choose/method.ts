@@ -1,6 +1,6 @@
 // Implements `choose`, which recommends an engine, or an engine's settings, for the user's traffic.
-// It keeps no journal and cannot be resumed, since each sample depends on the state that earlier
-// trials left in the stores.
+// Each combination of listed values is one "question", and gets its own answer. The command cannot
+// be resumed, since each sample depends on the state that earlier trials left in the stores.
 
 import type { ChooseDocument } from "../../../reports/model/choose.ts";
 import { describeScaleDown } from "../../../reports/text/choice-growth.ts";
@@ -154,6 +154,7 @@ async function prepareQuestions(questions: readonly Question[], shared: SharedSt
     const local = await findInstalled(session, question.engines, question);
     const servers = session.isDryRun ? [] : question.servers;
     const served = await connectServers(session, { ...question, servers }, started);
+    // A dry run lists the servers without connecting to them.
     const unreached = session.isDryRun ? await listServerNames(question) : [];
     const engines = [...local.found, ...served.found];
     const skipped = [...local.skipped, ...served.skipped];
@@ -192,6 +193,7 @@ async function acquireStores(
 ): Promise<PreparedQuestion> {
   if (stores === undefined || spec.try) return question;
   const engines = await assignKeptStores(session, stores, question);
+  // A kept store has `changes` only once it has been loaded.
   const empty = engines.filter((each) => isLocal(each) && each.kept?.changes === undefined);
   checkDisk(question, empty.length);
   return { ...question, engines };

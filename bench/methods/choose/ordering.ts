@@ -1,4 +1,5 @@
-// Converts the ranking of engines into the fields of a choice.
+// Converts the ranking of engines into the fields of a `Choice`, the outcome of `ringbench choose`.
+// `undecided` names the pairs that could not be ordered, and `inconclusive` has their details.
 
 import {
   type Comparison,
@@ -63,6 +64,7 @@ export function toLead({ ratio, interval: [low, high] }: Comparison): Lead {
 /** The time needed is only an estimate, so it is rounded up to a multiple of this. */
 const STEP_SECONDS = 10;
 
+/** `startsNeeded` is the estimated number of trials that would give a verdict. */
 export function toTrialsNeeded(trials: number | undefined, roundSeconds = 0): TrialsNeeded {
   if (trials === undefined) return {};
   if (roundSeconds <= 0 || trials >= RUNS_NEEDED_MAX) return { startsNeeded: trials };

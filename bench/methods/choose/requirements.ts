@@ -35,6 +35,7 @@ import { getSettledRate } from "./trial-metrics.ts";
 export interface Requirement {
   /** The limit as the user wrote it. */
   readonly text: string;
+  /** Whether the metric depends on the data size, so that a scaled-down store cannot check it. */
   readonly growsWithData: boolean;
   /**
    * @param rows one row per trial of an engine
@@ -89,6 +90,7 @@ function parseRequirement(text: string): Requirement | string {
     growsWithData: isSize || (metric.better === undefined && metric.unit === "bytes"),
     evaluate: (rows, roundSeconds) => {
       return {
+        // In results, `wish` is the text of the requirement.
         wish: text,
         ...checkLimit(rows, { metric, sign: condition.sign, limit, roundSeconds }),
       };
@@ -132,7 +134,7 @@ function checkLimit(rows: readonly Row[], options: Limit): Omit<EvaluatedRequire
   }
   const samples = readSamples(rows, metric);
   if (samples.size < 2) return { verdict: "undecided" };
-  // As in claims, a single event violates a limit of zero.
+  // A single event violates a limit of zero, so no confidence interval is used for it.
   const highest = Math.max(...samples.values());
   const [low, high] = limit === 0 ? [highest, highest] : estimateInterval(samples);
   // Include the displayed value, so that a limit is never reported as met next to a value that

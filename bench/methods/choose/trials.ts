@@ -93,7 +93,7 @@ export interface SideBySideOptions extends TrialSettings {
   /** Aborting its signal stops all engines at once; the round in progress yields no samples. */
   readonly session: HostContext & { readonly signal: AbortSignal };
   readonly scheduler: Scheduler;
-  /** A prefix for progress labels, as in `proof: trial 2: lsm`. Default: none. */
+  /** A prefix for progress labels, as in `smaller store: trial 2: lsm`. Default: none. */
   readonly stage?: string;
 }
 
@@ -111,6 +111,7 @@ export interface EngineRecord {
   supports?: Capabilities;
   /** The reason why the engine was dropped from the comparison. */
   failure?: string;
+  /** The cgroup that limits the engine's memory, if there is a limit. */
   group?: MemoryGroup | undefined;
   /** The records that runs have inserted and deleted; absent until the store has been loaded. */
   changes?: RecordChanges | undefined;
@@ -317,6 +318,7 @@ async function planTrialRuns(
       engineSettings,
       durability,
       ...load,
+      // `isJudged: false` skips the check for stale reads and lost writes, which takes time.
       ...(server && { store: server.store, isJudged: false }),
       index,
       repeat: round,
@@ -324,7 +326,9 @@ async function planTrialRuns(
       cacheBytes,
       ...(server === undefined && memoryBytes !== undefined && { memoryBytes }),
       faults: [],
+      // The run starts from whatever earlier runs left in the store.
       finds: "as-left",
+      // Later workloads do not wait for the compactions that earlier workloads caused.
       isUnsettled: index > 0,
       ...(isCold && { cold: true }),
       workload: {
@@ -392,7 +396,10 @@ export function listResultRows(
   );
 }
 
-/** Charges a row with its share of the deferred work done at the end of the trial. */
+/**
+ * Charges a row with its share of `settling`, the final sync and compactions at the end of the
+ * trial. `leftBytes` is the compaction backlog that remained.
+ */
 function addDeferredWork(row: Row, { settling, writes, leftBytes }: StoreActivity): Row {
   const fraction = writes === 0 ? 0 : countRowOperations(row, WRITE_OPERATION_NAMES) / writes;
   return withSettling(row, settling && scaleSettling(settling, fraction), leftBytes);

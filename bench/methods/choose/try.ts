@@ -1,5 +1,7 @@
-// Implements `choose --try`, which measures the tuning profiles of one engine. The statistical
-// method is described in tuning.ts.
+// Implements `choose --try`, which measures the tuning profiles of one engine in two stages: it
+// screens all profiles, and then confirms the best settings on freshly loaded stores (the "proof").
+// A "question" is one combination of the settings of `choose`. The statistical method is described
+// in tuning.ts.
 
 import { getDeclaredProfiles } from "../../../engines/declarations.ts";
 import type { EngineProfile } from "../../../engines/engine.ts";

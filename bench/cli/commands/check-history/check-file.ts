@@ -17,8 +17,11 @@ import { UsageError } from "../../../system/usage.ts";
 export interface HistoryCheckOptions {
   readonly model: ModelName;
   readonly format: HistoryFormat;
+  /** Maximum number of search states per key; a key that needs more is left undecided. */
   readonly statesMax: number;
+  /** Whether values are `[key value]` pairs, as in jepsen.independent. */
   readonly independent: boolean;
+  /** The initial value of every key; undefined for the model's default. */
   readonly initial: Scalar | undefined;
 }
 

@@ -1,5 +1,6 @@
-// Runs `runChooseCommand`: converts its flags to a spec, and its recommendations to text and an
-// exit code.
+// Runs `ringbench choose`: converts its flags to a spec, and its recommendations to text and an
+// exit code. Each combination of listed values is one "question", which gets its own
+// recommendation.
 
 import type { Command } from "commander";
 import { mayMeetRequirements } from "../../../../reports/text/choice-sentences.ts";
@@ -30,9 +31,7 @@ interface OutputFlags {
   readonly json?: true;
 }
 
-/**
- * Reads the `runChooseCommand` settings saved in a file. Flags on the command line override them.
- */
+/** Reads the `choose` settings saved in a file. Flags on the command line override them. */
 export function readSavedChooseCommand(file: string, command: Command): SavedCommand {
   const saved = SavedCommand.read(file, command);
   if (saved?.commandName === "choose") return saved;
@@ -79,6 +78,7 @@ function printOutcome(context: CliContext, outcome: Outcome<ChooseDetails>, isJs
   ) as Exit;
 }
 
+/** A row's `misses` lists the user's requirements that its engine conclusively fails. */
 function computeExitCode(answered: AnsweredQuestion): Exit {
   if (hasFailed(answered)) return Exit.failed;
   if (answered.tuning !== undefined) return computeTuningExitCode(answered.tuning);

@@ -15,7 +15,9 @@ function isAtLeastAsGood({ verdict }: Tuning): boolean {
 
 /**
  * Writes the `choose` flags, with the recommended engine settings, to a new file and returns its
- * name. Returns undefined unless tuning found settings that are better or as good.
+ * name. Returns undefined unless tuning found settings that are at least as good as the baseline,
+ * its first candidate. `asked` describes the measured workload; its `factors` are the values of the
+ * flags that were given as lists.
  */
 export async function saveSettings(
   { asked, tuning }: AnsweredQuestion,

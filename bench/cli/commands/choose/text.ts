@@ -1,4 +1,6 @@
-// Formats the recommendations of `choose` for the terminal.
+// Formats the recommendations of `choose` for the terminal. There is one for each "question"
+// (`asked`), which is a combination of the listed flag values. Its `choice` holds the ranking of
+// the engines, and its `tuning` the outcome of `--try`.
 
 import type { Choice } from "../../../../reports/model/choice.ts";
 import { describeScaleDown } from "../../../../reports/text/choice-growth.ts";

@@ -108,6 +108,7 @@ function createStatusCommand(context: CliContext): Command {
   });
 }
 
+/** `lacking` lists the keyspaces whose data the node is still rebuilding. */
 function formatStatus(status: StatusResponse): string {
   const { cluster, node, epoch, step, members, waitsFor, lacking } = status;
   const { pendingHints, storedBytes, unreached, compactionFailures } = status;

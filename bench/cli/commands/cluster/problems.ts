@@ -51,6 +51,7 @@ function hasStores(dir: string): boolean {
   return isFolder && listStoreFolders(dir).length > 0;
 }
 
+/** As in every FolderProblem, `cure` is the advice on how to fix the problem. */
 const DAMAGED_SETTINGS = {
   message: "cannot read the node's settings",
   cure: "copy another node's settings, and change id, listen, advertise, dir and dc",

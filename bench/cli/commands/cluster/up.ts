@@ -83,7 +83,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
     )
     .option("--durability <level>", DURABILITIES.join(", "), "os")
     .option("--conflicts <policy>", CONFLICTS.join(", "), "dvv")
-    .option("--cache-bytes <bytes>", "memory per node for caches and in-memory tails", "64MiB")
+    .option("--cache-bytes <bytes>", "memory per node for caches and write buffers", "64MiB")
     .option(
       "--autoscale <min..max>",
       "add and remove nodes by load, within this range per data centre",

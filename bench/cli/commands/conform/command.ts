@@ -145,6 +145,7 @@ function createOpenTimeoutError(
   );
 }
 
+/** A case's `claims` are the capabilities in the engine's `supports` that the case tests. */
 function buildDocument(
   program: string,
   module: string,
@@ -292,7 +293,7 @@ async function measureBriefly(
       out: undefined,
       signal: interrupt.signal,
       emit: display.onEvent,
-      // This benchmark sets no memory limit, so no permission is needed.
+      // This benchmark sets no memory limit, so it needs no permission to create cgroups.
       allowMemoryLimits: async () => {},
     },
   );

@@ -7,7 +7,10 @@ import {
   isDisqualifying,
 } from "../../../doctor/check.ts";
 
-/** @param checks sorted with the worst result first. */
+/**
+ * @param checks sorted with the worst result first. `found` is the observation of a check, and
+ *        `cure` its suggested fix.
+ */
 export function formatDoctorReport(checks: readonly DoctorCheck[]): string {
   const width = Math.max(...checks.map(({ name }) => name.length));
   const lines = checks.flatMap((check) => {

@@ -16,6 +16,7 @@ import { WITH_CODE } from "../../../spec/fields.ts";
 import { UsageError } from "../../../system/usage.ts";
 import { addFields, DRY_RUN, KEEP, SAVE } from "../../flags/spec-flags.ts";
 
+/** The flags that have an effect with `--suite faults`. */
 const FAULT_FLAGS: ReadonlySet<string> = new Set([
   ...["suite", "engines", "benchmarks", "durability", "setting", "seed", "time", "case"],
   ...["maxTime", "dir", "save", "out", "json", "schema"],
@@ -43,7 +44,8 @@ Benchmarks of faults: ${FAULT_NAMES.join(", ")}.
 A benchmark can be listed twice: readrandom,readrandom runs readrandom and readrandom#2. To repeat
 all runs, use --repeat.
 Without --suite or --db-bench, only ${dbBenchSuite.defaults.join(", ")} run.
-With --rival, a readrandom after writes is also measured during compactions (readafterwrites).
+--rival adds an external program that accepts db_bench's flags. A readrandom that follows writes is
+then measured twice: during their compactions (as readafterwrites), and afterwards.
 The null engine stores nothing; it measures the overhead of the harness.
 With --nodes, every engine also runs as an in-process cluster, except in the db_bench suite.
 Sources and properties of the workloads: docs/workloads.md.

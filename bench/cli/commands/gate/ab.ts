@@ -1,5 +1,5 @@
-// `ringbench gate ab`: measures two versions alternately on one machine until the result is
-// conclusive.
+// `ringbench gate ab`: measures two versions, the old ("base") and the new ("head"), alternately on
+// one machine until the result is conclusive.
 
 import path from "node:path";
 import { Command } from "commander";
@@ -78,8 +78,18 @@ export function createGateAbCommand(context: CliContext, done: (exit: Exit) => v
       "--build <command>",
       "command that builds a version in its folder (default for a commit: npm ci)",
     )
-    .option("--base-env <name=value>", "environment variable for base; repeatable", collect, [])
-    .option("--head-env <name=value>", "environment variable for head; repeatable", collect, [])
+    .option(
+      "--base-env <name=value>",
+      "environment variable for the old version; repeatable",
+      collect,
+      [],
+    )
+    .option(
+      "--head-env <name=value>",
+      "environment variable for the new version; repeatable",
+      collect,
+      [],
+    )
     .option("--save <file>", "save the command as an experiment file");
   return addGateOutputFlags(addGateRuleFlags(command))
     .addHelpText("after", EXAMPLE)
@@ -136,7 +146,7 @@ async function compareVersions(
     const dirs = { base: base.dir, head: head.dir, signal, buildBase };
     const baseArgs = await getBaseArgs(args, dirs);
     if (baseArgs !== args)
-      context.warn("base is missing an engine that head has: treating it as new");
+      context.warn("an engine does not exist in the base version: treating that engine as new");
     const measure = createPairMeasurer({ base, head }, { args, baseArgs, env, signal, ...flags });
     const evaluation = await runTrial({
       ...evaluationSettings,
@@ -206,6 +216,7 @@ function createPairMeasurer(
   if (baseArgs !== undefined) return measure;
   return async (order, round) => {
     const pair = await measure(order, round);
+    // Base is reported with no metrics and no excluded runs, so all of head's metrics count as new.
     return pair && { ...pair, base: { ...pair.head, leftOut: [], metrics: [] } };
   };
 }

@@ -103,7 +103,9 @@ export function createGateCalibrateCommand(
         done(Exit.inconclusive);
         return;
       }
+      // Metrics that the gate would check only against a fixed limit are calibrated too.
       const compared = pairs.map(({ isLimitOnly: _, ...pair }) => pair);
+      // Bonferroni correction: a family is a set of metrics that share one false alarm rate.
       const alpha = rules.alpha / findFamily(compared[0]!, compared).length;
       const counts = RUN_COUNTS.filter((runs) => runs >= computeMinRuns(alpha));
       const found = calibrate(compared, counts, rules, new Random(1));
@@ -201,8 +203,8 @@ interface Calibration {
  *  3. The result is the smallest slowdown found in 19 of 20 such pairs. A binary search uses the
  *     same draws at each step, which makes the detection rate monotonic.
  *
- * @param metrics metrics of one version, with at least 2 runs each; evaluated together, as in a
- * gate @param runCounts the numbers of runs per version to try
+ * @param metrics metrics of one version, with at least 2 runs each; evaluated together as in a gate
+ * @param runCounts the numbers of runs per version to try
  */
 function calibrate(
   metrics: readonly MetricPair[],

@@ -73,7 +73,7 @@ export function addGateRuleFlags(command: Command): Command {
       "--metrics <metric,...>",
       'metrics to gate: "p99 < 5 ms, memory within 20 %, errors = 0" (default: those in the ' +
         "experiment, or else throughput, p99 and p50, at most five in total, plus " +
-        "settledOpsPerSec for writes)",
+        "settledOpsPerSec, the throughput including compactions, for writes)",
     )
     .option("--alpha <p>", "probability of a false alarm", String(DEFAULT_RULES.alpha))
     .option(

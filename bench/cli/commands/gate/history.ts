@@ -59,7 +59,8 @@ export function createGateHistoryCommand(context: CliContext, done: (exit: Exit)
     .option("--commit <id>", "commit of the added results (default: the one recorded in each)")
     .option(
       "--metrics <metric,...>",
-      "metrics to analyse (default: the first of each store and benchmark, and settledOpsPerSec)",
+      "metrics to analyse (default: the main speed metric of each store and benchmark, and " +
+        "settledOpsPerSec, the throughput including compactions)",
     )
     .option("--recent <results>", "a regression is recent within this many results (default: 10)")
     .option(
@@ -123,7 +124,7 @@ function addResults(
   context.out(json ? `${JSON.stringify(document)}\n` : `added ${added}${duplicatesNote}\n`);
 }
 
-/** Throws GateError for a result without usable runs. */
+/** Throws GateError for a result without usable runs. `leftOut` describes each excluded run. */
 function checkRuns(given: string, { metrics, leftOut }: RunSet): void {
   // Error counts exist even for runs whose speed is unusable, so they do not show that a run is
   // usable.

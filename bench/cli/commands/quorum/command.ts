@@ -54,7 +54,11 @@ function measure(
   });
 }
 
-/** Returns the exit code for whether some setting meets the requirements; ok if there are none. */
+/**
+ * Returns the exit code for whether some quorum meets the user's requirements; ok if there are no
+ * requirements. `question` is one combination of the listed flag values. If no quorum qualifies,
+ * `nearest` is the quorum that comes closest.
+ */
 function chooseExitCode({ question, advice }: Findings): Exit {
   if (!hasRequirements(question) || advice?.best !== undefined) return Exit.ok;
   const { nearest } = advice ?? {};

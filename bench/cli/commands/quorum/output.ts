@@ -1,4 +1,5 @@
-// Formats the output of `quorum`: one recommendation, or one for each combination of listed values.
+// Formats the output of `quorum`: one recommendation for each "question", which is a combination of
+// the listed flag values. A question's `survey` holds its measurements of the quorum settings.
 
 import { alignCells } from "../../../../reports/text/format.ts";
 import {

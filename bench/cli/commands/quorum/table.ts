@@ -1,4 +1,5 @@
-// Prints the settings of a sweep as a table, for `quorum` and `start`.
+// Prints the measured quorum settings (R and W, or consistency levels) as a table, for `quorum` and
+// `start`.
 
 import type { QuorumRow } from "../../../../reports/model/quorum.ts";
 import type { Result } from "../../../../reports/model/result.ts";
@@ -49,6 +50,7 @@ const FRESHNESS_GUARANTEE: Column = {
     return staleReadFraction === 0 ? "if all replicas respond" : "no";
   },
 };
+/** `withLoss` comes from a separate run in which some nodes were partitioned from the rest. */
 const STALE_IN_OUTAGE: Column = {
   name: "stale in an outage",
   text: ({ withLoss }) => {
@@ -103,7 +105,8 @@ export const QUORUM_HINT =
 
 /**
  * @param warnings printed before the table, unless there is an answer, which already contains them.
- * @param answer printed before the table; absent if the user set no requirements.
+ * @param answer the recommendation, printed before the table with its details (`about`) and the
+ *        rejected alternatives (`others`); absent if the user set no requirements.
  */
 export function formatSweep(
   { checked }: QuorumAdvice,

@@ -9,8 +9,9 @@
 //     a node must not write to the damaged one.
 //  4. Damaged metadata files are dropped or regenerated, if the nodes can recover their contents.
 //
-// An outdated vote could break a consensus promise. The stores of voters therefore receive only
-// records that are certainly the newest; a voter can relearn the remaining records.
+// An outdated vote could break a Paxos promise. The stores that hold a node's consensus state
+// (those with a VOTER file) therefore receive only records that are certainly the newest; a voter
+// can relearn the remaining records.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -54,6 +55,7 @@ interface StoreTask {
   readonly out: string;
   /** The engine to assume if the store's marker file and data files do not identify it. */
   readonly engine?: string;
+  /** Whether to omit values that a lost write may have overwritten or deleted. */
   readonly omitsOlder: boolean;
 }
 
@@ -110,6 +112,7 @@ export async function repairCluster(task: ClusterTask): Promise<RepairedCluster>
   return { stores, problems, notes };
 }
 
+/** Whether records were lost, or salvaged values may be stale (`older` and `suspects`). */
 export function hasLoss({ losses, older, suspects }: RepairedStore): boolean {
   return losses.length > 0 || older.count > 0 || suspects !== undefined;
 }

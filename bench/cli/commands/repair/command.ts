@@ -168,6 +168,11 @@ function publish(temporary: string, out: string, existingAncestor: string): void
   }
 }
 
+/**
+ * Builds the `--json` output. `older` lists the keys whose salvaged value may be stale. `suspect`
+ * lists damage whose keys are unknown, so that any earlier value may be stale. `hasNameless` means
+ * that a loss includes keys that cannot be identified, and `cure` is the advice for a problem.
+ */
 function buildDocument(dir: string, out: string, found: RepairedCluster): RepairDocument {
   const stores = found.stores.map(({ store }) => store);
   const isComplete = !stores.some(hasLoss) && found.problems.length === 0;

@@ -156,7 +156,7 @@ async function restoreExperiment({ experiment, engineDefaults }: EarlierResult):
   return JSON.stringify(applyEngineDefaults(experiment, await findChangedDefaults(engineDefaults)));
 }
 
-/** Runs every published experiment, each in its own folder. */
+/** Runs every preset that reproduces a published paper's result, each in its own folder. */
 function runPublished(context: CliContext, flags: RunFlags, command: Command): Promise<Exit> {
   const out = chooseOutFolder(flags);
   return runEach(
@@ -177,6 +177,7 @@ async function run(
   earlier?: EarlierResult,
 ): Promise<Exit> {
   const out = chooseOutFolder(flags);
+  // The schema requires a workload, so a placeholder is passed; only `repeat` is read here.
   const { repeat } = FIELDS.readSettings(flags, { workload: { name: "of the file" } });
   const experiment = await readExperiment(file, {
     ...(flags.repeat === undefined ? {} : { repeat }),
@@ -215,6 +216,7 @@ async function run(
     print: (outcome) => {
       const { result, details } = outcome;
       const advice = listRunAdvice(result, (row) => details.runs[result.rows.indexOf(row)]);
+      // True if every engine in the experiment is optional and not installed.
       const { isAllAbsent } = details;
       const exit = printResult(context, outcome, {
         json: flags.json === true,

@@ -21,6 +21,7 @@ export async function connectLoadSource(
   const { readClientCredentials } = await import("../../flags/cluster-connection.ts");
   const credentials = readClientCredentials(flags);
   if (agents === undefined) return { credentials, tls };
+  // An address with "#" names a custom adapter module, which exists only on this machine.
   const isRemote = ({ target, store }: PlannedRun) => {
     return target === "remote" || (store?.address !== undefined && !store.address.includes("#"));
   };

@@ -85,6 +85,7 @@ export function createRerunCommand(
   };
   if (!commandName.startsWith("ycsb"))
     return { ...createNextCommand(commandName, flags, overrides), earlier };
+  // YCSB's `-p name=value` properties, without those that would write files.
   const p = [flags.p ?? []]
     .flat()
     .map(String)
@@ -139,7 +140,10 @@ const LOAD_FLAGS = new Set([
   ...["nodes", "n", "conflicts", "r", "w", "level", "fan-out", "repair"],
 ]);
 
-/** Throws UsageError for code and programs that are not allowed. */
+/**
+ * Throws UsageError for code and programs that are not allowed. `rival` holds the command lines of
+ * external benchmark programs.
+ */
 function refusePrograms(
   file: string,
   { engines, engine, setting, rival = [] }: Flags,

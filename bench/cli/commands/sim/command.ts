@@ -236,7 +236,7 @@ function parsePlantedBug(scenario: Scenario, name: string | undefined): string |
 
 /**
  * Parses `--only-faults` and `--only-operations`. Throws UsageError for an index outside the seed's
- * plan.
+ * plan, which is the list of faults and operations generated from the seed.
  */
 function parsePlanSubset(
   { onlyFaults, onlyOperations }: SimFlags,
@@ -358,7 +358,8 @@ class SimProgress {
 }
 
 /**
- * Writes the report of `--out`, with one row per seed that shows faults and operations. Returns the
+ * Writes the report of `--out`, with one row per seed that shows faults and operations. Its config
+ * includes the `envelope`, the fault limits within which the guarantees are claimed. Returns the
  * path of its page; throws EngineError when it cannot be written.
  */
 function saveSimReport(

@@ -43,10 +43,12 @@ export function buildSimDocument(
     events: result.events,
     operations: result.operations,
     faultsByKind: result.faultsByKind,
+    // The fault limits within which the guarantees are claimed; `used` is the peak use of each.
     envelope: result.envelope,
     used: { ...result.used },
     violations: result.violations.map((violation) => toViolationEntry(violation, invocation)),
     seedsWithoutReads: [...result.seedsWithoutReads],
+    // The metrics of the run. `marks` counts how often each labelled code path was reached.
     figures: {
       // A scenario's metrics require at least one completed seed.
       ...(result.seeds === 0 ? {} : scenario.computeMetrics?.(result.measures.counts ?? {})),
@@ -99,7 +101,7 @@ function toViolationEntry(
   };
 }
 
-/** Formats the flags that run only this subset of a plan. */
+/** Formats the flags that run only this subset of a seed's planned faults and operations. */
 export function formatSubsetFlags({ faults, operations }: PlanSubset): string {
   const list = formatIndexes(operations);
   return ` --only-faults ${formatIndexes(faults)} --only-operations ${list}`;

@@ -28,8 +28,11 @@ export interface SimTask {
   readonly scenario: string;
   readonly firstSeed: number;
   readonly seeds: number;
+  /** Virtual minutes of faults per seed. */
   readonly minutes: number;
+  /** Name of a known bug to inject, in order to test the checkers. */
   readonly planted: string | undefined;
+  /** The subset of the seed's planned faults and operations to run; undefined for all. */
   readonly kept: PlanSubset | undefined;
   readonly shrinkAttemptsMax: number;
   /** Folder for client histories. */

@@ -54,6 +54,7 @@ function start(context: CliContext, command: Command): Promise<Exit> {
     out,
     printsReportPath: true,
     prepare: (session, terminal) => {
+      // Prints the engine ranking of each workload as soon as the comparison has finished.
       const onChoices: StartOptions["onChoices"] = (choices, name) => {
         terminal.out(`${name && `${name}:\n`}${formatChoices(choices)}\n`);
       };

@@ -58,6 +58,7 @@ function parseTopology(name: LocalStore, { nodes, replicas, keep }: UpFlags): Lo
     nodes: parseCount("--nodes", nodes ?? `${count.default}`, { min: 1, max: count.max }),
     replicas: parseCount("--replicas", replicas ?? "0", { min: 0, max: replicasMax }),
     durability: "os",
+    // Whether the data is kept after the servers stop.
     keeps: keep === true,
   };
   const reason = findIncompatibility?.(shape);
@@ -165,6 +166,7 @@ async function clear(context: CliContext, { store: address, space }: ClearFlags)
   if (!/^[a-z\d-]+$/i.test(space)) {
     throw new UsageError('--space must contain only letters, digits and "-"');
   }
+  // `isHurt` allows connecting to a degraded store, such as one with replicas down.
   const store = await connect(address, { space, isHurt: true });
   const displayAddress = redactPasswords(address);
   try {
