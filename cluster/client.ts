@@ -81,7 +81,10 @@ export class ClusterClient {
     return this.#requests.size;
   }
 
-  /** Switches to another ring. Further attempts of pending requests also use the new ring. */
+  /**
+   * Switches to another ring (an assignment of keys to nodes). Further attempts of pending requests
+   * also use the new ring.
+   */
   useOwnership(ownership: Ownership): void {
     this.#routes.setOwnership(ownership);
   }
@@ -190,6 +193,7 @@ export class ClusterClient {
       const id = this.#nextId();
       const kind = Kind.compareAndSet;
       const { aloneMs, writes } = this.#requests;
+      // `openFrom` and `aloneMs` help to deduplicate retries; see `#write`.
       const openFrom = writes.getLowestPending(id.number);
       const message = { ...header, kind, key, expected, value, id, openFrom, aloneMs };
       return this.#begin(routes, message, NO_LEVEL, toSwapResult);
@@ -297,7 +301,9 @@ export class ClusterClient {
         value,
         context,
         id,
+        // The lowest number of any pending write; writes with lower numbers are never retried.
         openFrom: writes.getLowestPending(id.number),
+        // How long this attempt remains the only one, unless it is rejected.
         aloneMs,
       };
       const message = { ...header, kind: Kind.put, ...change, consistency, wantsValues };
@@ -332,7 +338,9 @@ export class ClusterClient {
     return this.#requests.begin(routes, message, routes.isLocal(consistency), toResult);
   }
 
-  /** Returns the fields common to all request messages. */
+  /**
+   * Returns the fields common to all request messages. `epoch` is the version of the client's ring.
+   */
   #createHeader(keyspace: string, timeoutMs: number) {
     const { epoch } = this.#routes;
     return { attempt: this.#requests.nextAttempt(), epoch, keyspace, timeoutMs };
@@ -357,6 +365,7 @@ export class ClusterClient {
 
 /** The fields that all results have. */
 interface BaseResult {
+  /** The primary and fallback replicas that responded, and their data centres. */
   readonly answeredBy: AnsweredBy;
   /** The node that coordinated the request and sent the response. */
   readonly coordinator: NodeId;

@@ -1,9 +1,10 @@
 // The keyspaces of one node (`Hosting`). Each has its own store, which holds versioned values
-// (`HostedStore`) or, if the keyspace is linearizable, registers (`RegisterStore`).
+// (`HostedStore`) or, if the keyspace is linearizable, registers (`RegisterStore`). A "keeper"
+// (`StoreKeeper`) opens a store, and reopens or replaces it after a failure.
 //
 // Invariants:
 //  I1. Every store that was opened is closed, whatever else fails.
-//  I2. All keyspaces have the same epoch at every moment.
+//  I2. All keyspaces use the same epoch (version of the ring) at every moment.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -49,6 +50,7 @@ interface HostingParts {
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   readonly send: (to: NodeId, message: Message) => void;
   readonly watch: (work: Promise<unknown>) => void;
+  /** Returns the future replicas of a vnode. If undefined, they follow from `ownership`. */
   readonly pending: ((vnode: number) => readonly NodeId[]) | undefined;
   /** Undefined if anti-entropy is disabled. */
   readonly antiEntropy: AntiEntropySettings | undefined;
@@ -57,14 +59,19 @@ interface HostingParts {
   readonly onEvent: (event: AntiEntropyEvent | StoreHealthEvent) => void;
 }
 
-/** The settings that differ from store to store. */
+/**
+ * The settings that differ from store to store. `isRefillable` means that the store's data can be
+ * restored from other nodes, so a damaged store may be replaced with an empty one.
+ */
 type StoreCallbacks<S extends ManagedStore> = Pick<
   StoreKeeperDeps<S>,
   "open" | "onReopened" | "isRefillable"
 >;
 
 export class Hosting {
+  /** This node's replicas of the versioned keyspaces, by name. */
   readonly localKeyspaces = new Map<string, LocalKeyspace>();
+  /** All keyspaces that this node serves, including linearizable ones, by name. */
   readonly served = new Map<string, ServedKeyspace>();
   readonly repairs: Repairs | undefined;
   readonly #parts: HostingParts;
@@ -75,7 +82,10 @@ export class Hosting {
   /** The voters of linearizable keyspaces, by keyspace. */
   readonly #voters = new Map<string, KeyVoters>();
   #ownership: Ownership;
-  /** Newest epoch whose local writes have all settled; replicas are compared under it. */
+  /**
+   * The newest epoch for which all earlier local writes have completed. Anti-entropy compares
+   * replicas under this epoch.
+   */
   #settledEpoch: number;
   /** Undefined until `start` is called. */
   #isUp: ((node: NodeId) => boolean) | undefined;
@@ -156,8 +166,8 @@ export class Hosting {
 
   /**
    * Moves the data of all versioned keyspaces aside and starts with empty stores, because other
-   * nodes have taken the data over, or this node was declared gone. Returns true once the stores
-   * are empty, synchronously if they already are. Rejects with an EngineError.
+   * nodes have taken the data over, or this node was declared permanently lost. Returns true once
+   * the stores are empty, synchronously if they already are. Rejects with an EngineError.
    */
   releaseData(): MaybePromise<true> {
     // Without anti-entropy, the ring never changes.
@@ -372,7 +382,7 @@ interface HostedStoreParts {
   readonly isFirstRing: boolean;
   /** Undefined if anti-entropy is disabled; an incomplete replica then stays incomplete. */
   readonly repairs: Repairs | undefined;
-  /** Returns the epoch under which replicas are compared. */
+  /** Returns the ring epoch under which anti-entropy compares replicas. */
   readonly epoch: () => number;
   readonly openEngine: (name: string, durability: Durability, dir: string) => Promise<Engine>;
   readonly send: (to: NodeId, message: Message) => void;
@@ -434,6 +444,8 @@ class HostedStore {
     const { engine } = await EngineStore.open({ name, durability, openEngine }, folder, onFailure);
     const isWallClock = probes.isPlanted("wall-clock");
     const policy = createPolicy(conflicts, { siblingsMax, requestMemory, isWallClock });
+    // Planted bugs: "no-epochs" disables actor epochs, and "empty-store-is-whole" (below) treats
+    // the empty replacement of a damaged store as complete.
     const mode = probes.isPlanted("no-epochs") ? "off" : "on";
     const versions = new ReplicaVersions({ policy, epochs, mode, probes });
     const repairOptions = { dir, data: engine, completeness: completeness!, onFailure };
@@ -442,6 +454,8 @@ class HostedStore {
     const replica = new Replica({ engine, versions, policy, clock, probes, ...indexOption });
     repair?.serve(replica);
     const hedges = new HedgeBudget({ delayMaxMs: HEDGE_DELAY_MAX_MS });
+    // Dropping a copy counts as a transfer, which the tombstone reaper must take into account
+    // (repair/witness.ts).
     const onKeySent = (key: Uint8Array): void => {
       repair?.witness.recordTransfer(repair.index.partitionOf(positionOf(key)));
     };
@@ -451,7 +465,7 @@ class HostedStore {
       (folder.isSuccessor && probes.isPlanted("empty-store-is-whole"));
     const damagedDirs = folder.listSalvageableDirs();
     // Retries may use half of the tombstone grace period; the other half is for delayed messages.
-    const triesMaxMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
+    const retryWindowMs = repairs === undefined ? Number.POSITIVE_INFINITY : repairs.graceMs / 2;
     const local: LocalKeyspace = {
       keyspace,
       topology,
@@ -459,7 +473,7 @@ class HostedStore {
       policy,
       hedges,
       onDroppingCopy: onKeySent,
-      retryWindowMs: triesMaxMs,
+      retryWindowMs,
       completeness: isComplete ? { isComplete, readsRefused: 0 } : completeness,
     };
     return new HostedStore(parts, { completeness, epochs, engine, repair, damagedDirs }, local);

@@ -53,7 +53,7 @@ const SETTINGS: ReadonlySet<string> = new Set([
  * A hint is stored under its key prefixed with a node name and a keyspace name, which must fit too.
  */
 const KEY_LENGTH_MAX = KEY_BYTES_MAX - 2 * (NODE_BYTES_MAX + 1);
-/** A value with its versions and frame must fit into every engine. */
+/** A value must fit into every engine together with its version metadata and record header. */
 const VALUE_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Checks the settings and adds the defaults. @throws ClusterError CLUSTER_SETTINGS */

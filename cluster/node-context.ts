@@ -14,7 +14,7 @@ export interface NodeContextParts {
   readonly liveness: Liveness;
   readonly requests: RequestTable;
   readonly hints: HintStore;
-  /** Called when another node has sent a request with a different epoch. */
+  /** Called when another node has sent a request with a different epoch (version of the ring). */
   readonly onOtherEpoch: (node: NodeId, epoch: number) => void;
   /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;

@@ -77,7 +77,9 @@ export interface NodeStats {
 interface PlanEvent {
   readonly kind: "plan";
   readonly atMs: number;
+  /** The version number of the ownership. */
   readonly epoch: number;
+  /** The step of the ring change in progress, or "stable" if there is none. */
   readonly step: OwnershipStep;
 }
 

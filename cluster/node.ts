@@ -83,12 +83,14 @@ export class ClusterNode {
       cluster,
       seeds,
       keyspaces,
+      // The ownership with which a new cluster is created.
       founding: ring && foundingOwnership(cluster, ring, chooseRegisterVoters(ring, [])),
       dir: path.join(dir, "plan"),
       openStore: (storeDir, use) => this.#serving!.hosting.openVotes(storeDir, use),
       send: (to, message) => this.#send(to, message),
       adopt: (ownership) => this.#adopt(ownership),
       releaseData: () => this.#serving?.discardStaleData() ?? false,
+      // Explains why this node is not ready for the next step of a ring change.
       whyBusy: (ownership) => {
         if (this.#autoscaler?.isDismissed === true)
           return "it has been dismissed by the autoscaler, and will stop soon";
@@ -122,6 +124,7 @@ export class ClusterNode {
 
   async #begin(): Promise<void> {
     this.#runtime.network.onDatagram(this.#router.receive.bind(this.#router));
+    // "joining" is a new node without a ring; "founding" is a new node with an initial ring.
     const startMode = await this.#planning.loadOwnership();
     // A node that is not in the ring receives no requests, so it can wait for admission first.
     if (startMode === "joining") await this.#presence?.join();
@@ -239,11 +242,13 @@ export class ClusterNode {
   stats(): NodeStats {
     return {
       requests: this.#router.requestCount,
+      // The size of the data that this node owns.
       storedBytes: this.#serving?.hosting.repairs?.ownBytes ?? 0,
       openRequests: this.#requests.size,
       shedRequests: this.#limits.clients.refused,
       hints: this.#serving?.hints ?? ZERO_HINT_COUNTERS,
       malformed: this.#router.malformed,
+      // The keyspaces whose data may be incomplete on this node.
       lacking: this.#serving?.hosting.lacking ?? [],
     };
   }
@@ -419,7 +424,7 @@ class MessageRouter {
       const isMalformedState = error instanceof VersioningError && error.code === "VERSION_STATE";
       if (!isMalformedMessage && !isMalformedState) throw error;
       // I1: no error is sent back, since nothing in a malformed datagram can be trusted, not even
-      // the sender.
+      // the sender. The label below counts datagrams that cannot be decoded.
       this.#malformed++;
       this.#parts.probes.mark("a datagram was no message");
     }

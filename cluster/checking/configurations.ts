@@ -4,8 +4,9 @@
 //   slots: an open-addressing hash table of (hash, offset of the record) pairs; offset 0 is empty
 //   arena: records of 32-bit words: the state, the word ranges of the two sets, and those words
 //
-// The two sets are the required and the optional operations (models.ts). Equal hashes are confirmed
-// by comparing the records. Using two growable arrays avoids a Set's limit of 2^24 entries.
+// The two sets hold the linearized operations: those that must be linearized ("required"), and
+// those of unknown outcome ("optional"). Equal hashes are confirmed by comparing the records. Using
+// two growable arrays avoids a Set's limit of 2^24 entries.
 
 const LOAD_FACTOR_MAX = 0.7;
 const HEADER_WORDS = 5;

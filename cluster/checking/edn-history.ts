@@ -33,6 +33,7 @@ export function parseEdnHistory(text: string, isIndependent: boolean): RecordedH
       "the history is empty; check that the file is complete",
     );
   }
+  // `failedCasRan` is false because here a failed cas never ran, so it proves no mismatch.
   return { events, failedCasRan: false, reusesProcesses: true, completionsRepeatValue: false };
 }
 

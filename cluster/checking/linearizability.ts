@@ -62,6 +62,7 @@ export function checkLinearizability(
   const recorded = events.map((event, position) => toRecordedEvent(event, position + 1));
   const history = {
     events: recorded,
+    // A failed cas never ran, so it proves no mismatch.
     failedCasRan: false,
     reusesProcesses: false,
     completionsRepeatValue: true,
@@ -91,6 +92,7 @@ export function checkRecordedHistory(
   });
   const statesMax = options.statesMax ?? STATES_MAX;
   const result = { checker: "linearizability", operations: operations.length };
+  // An empty contradiction means that the key is linearizable; undefined means that it is unknown.
   let undecided = keys.filter(({ contradiction }) => contradiction?.length !== 0);
   for (let budget = Math.min(FIRST_BUDGET, statesMax); undecided.length > 0; ) {
     const remaining: typeof keys = [];

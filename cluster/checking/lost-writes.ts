@@ -39,7 +39,9 @@ export interface LostWritesOptions {
   /** The final state of all replicas of each key. A missing key is on no replica. */
   readonly final: ReadonlyMap<string, readonly ReplicaState[]>;
   readonly excused?: readonly ExcusedLoss[];
-  /** Allows a value to remain although a delete had seen it. */
+  /**
+   * Whether a value may still be stored although an acknowledged delete had it in its causal past.
+   */
   readonly mayStay?: boolean;
   /** The last-write-wins order: positive if `a` wins over `b`. */
   readonly compare?: (key: string, a: string, b: string) => number;

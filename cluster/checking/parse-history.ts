@@ -78,6 +78,7 @@ function parseJsonlHistory(text: string): RecordedHistory {
       "the history is empty; check that the file is complete",
     );
   }
+  // `failedCasRan` is false because here a failed cas never ran, so it proves no mismatch.
   return { events, failedCasRan: false, reusesProcesses: false, completionsRepeatValue: true };
 }
 

@@ -20,7 +20,10 @@ interface CheckedNode {
   readonly dc: string;
 }
 
-/** A ring to be checked, as plain data. `owners[i]` is the index in `nodes` of vnode i's owner. */
+/**
+ * A ring to be checked, as plain data. `epoch` is the ring's version, and `owners[i]` is the index
+ * in `nodes` of vnode i's owner.
+ */
 export interface JudgedRing {
   readonly epoch: number;
   readonly nodes: readonly CheckedNode[];

@@ -59,6 +59,10 @@ export class LinearizationSearch {
   readonly #optional: OperationSet;
   readonly #stack: Int32Array;
   readonly #stackState: Int32Array;
+  /**
+   * For each stack entry, the history position after which optional operations begin too late to be
+   * candidates.
+   */
   readonly #stackBound: Float64Array;
   #depth = 0;
   #state: number;

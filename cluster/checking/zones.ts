@@ -22,6 +22,7 @@ interface Cluster {
   last: RecordedOperation | undefined;
   firstEnd: number;
   lastCall: number;
+  /** Whether any read returned the value. */
   isSeen: boolean;
   /** Whether the write may never have happened. */
   readonly isOptional: boolean;

@@ -19,6 +19,7 @@ export class Coordinators {
   constructor(random: RandomStream, { attemptTimeoutMs, turns }: ClientSendOptions) {
     this.unresponsive = new UnresponsiveNodes(attemptTimeoutMs);
     this.#random = random;
+    // The `turns` option selects the order of coordinators: random ("drawn") or round-robin.
     this.#isRandomOrder = turns === "drawn";
     this.#rotation = random.nextBelow(ROTATION_BOUND);
   }

@@ -30,6 +30,7 @@ export class PendingClientRequest {
   readonly resolve: (result: never) => void;
   readonly reject: (error: ClusterError) => void;
   readonly startedMs: number;
+  /** Whether only nodes in the client's data centre may coordinate the request. */
   readonly isLocal: boolean;
   /** The offset by which the order of the candidate coordinators is rotated. */
   readonly rotation: number;
@@ -46,11 +47,13 @@ export class PendingClientRequest {
   limit: ConcurrencyLimit | undefined = undefined;
   /** The attempt numbers (message ids) of all attempts after the first, in order. */
   laterAttempts: readonly number[] = NO_NUMBERS;
+  /** True until the request has succeeded or failed. */
   isOpen = true;
   /** A bit mask of the attempts of a write that may have been applied. */
   openAttempts = 0;
   /** The end of the current attempt or pause, or the deadline. */
   dueMs = 0;
+  /** Whether the request is in a backoff or in the send queue, rather than awaiting a response. */
   isPausing = false;
   /** The error message from a coordinator that reported a timeout, for the final timeout error. */
   timeoutCause: string | undefined = undefined;

@@ -47,7 +47,10 @@ import { ClientRingUpdater, type KeyspaceRoutes, type Routes } from "./routes.ts
 
 /** The first sequence number is random but below this bound, to keep encoded numbers short. */
 const START_BOUND = 2 ** 26;
-/** The number of bits in `openAttempts`. */
+/**
+ * The hard limit on a request's attempts: the bit mask `openAttempts` has one bit per attempt,
+ * which is set while that attempt may have been applied.
+ */
 const ATTEMPTS_MAX = 32;
 /**
  * Errors that occur before the request has any effect, and may not apply to another coordinator.
@@ -228,6 +231,7 @@ export class ClientRequests {
     let response: ReturnType<typeof decodeMessage>;
     try {
       response = decodeMessage(datagram);
+      // A `plan` message carries the cluster's current ring.
       if (response.kind === Kind.plan) this.#ringUpdater.receive(response.payload);
     } catch (error) {
       if (error instanceof ClusterError) return;

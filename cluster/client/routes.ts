@@ -48,7 +48,10 @@ class Candidates {
     return isLocal ? this.near.length : this.near.length + this.far.length;
   }
 
-  /** Returns the node to use after `tried` candidates. `rotation`, from 0, rotates the order. */
+  /**
+   * Returns the node to use after `tried` candidates, with the order rotated by the offset
+   * `rotation`.
+   */
   at(rotation: number, tried: number, isLocal: boolean): NodeId {
     const { near, far } = this;
     const index = tried % this.count(isLocal);
@@ -170,6 +173,7 @@ export class Routes {
   readonly #options: ClientOptions;
   #byName = new Map<string, KeyspaceRoutes>();
   readonly cluster: string;
+  /** The version of the ring, which increases with each ring change. */
   epoch = 0;
   /** All nodes of the ring. */
   nodes: readonly NodeId[] = [];
@@ -257,7 +261,8 @@ export class ClientRingUpdater {
   }
 
   #send(node: NodeId): void {
-    // Epoch 0 requests whichever ring the node has; a client's ring is never newer than the nodes'.
+    // An "ask" for epoch 0 requests whichever ring the node has; a client's ring is never newer
+    // than the nodes'. The node replies with a "tell" message.
     const { cluster } = this.#routes;
     const payload = encodeOwnershipMessage({ kind: "ask", cluster, founding: 0, epoch: 0 });
     this.#runtime.network.send(
@@ -269,7 +274,7 @@ export class ClientRingUpdater {
   /** @throws ClusterError CLUSTER_MESSAGE for a malformed message */
   receive(payload: Uint8Array): void {
     const message = decodeOwnershipMessage(payload);
-    if (message.kind !== "tell" || message.cluster !== this.#routes.cluster) return;
+    if (message.kind !== "deliver" || message.cluster !== this.#routes.cluster) return;
     try {
       const ownership = decodeOwnership(message.text);
       if (ownership.epoch > this.#routes.epoch) this.#routes.setOwnership(ownership);

@@ -43,6 +43,7 @@ interface AcceptorDeps {
   readonly answer: (to: NodeId, answer: VoteAnswer) => void;
   /** Fetches a possibly lost record from the other voters. */
   readonly recover: (keyString: string, key: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -51,7 +52,7 @@ interface PendingVote<Request = VoteRequest> {
   readonly request: Request;
   readonly electorate: Electorate;
   /** The key as a string (`toMapKey`), for use in maps. */
-  readonly text: string;
+  readonly keyString: string;
 }
 
 export class Acceptor {
@@ -74,12 +75,13 @@ export class Acceptor {
       return;
     }
     if (!eligibility.isKnownTo(electorate.members)) {
+      // Some other voter has not stored the id of this node's disk yet.
       runtime.probes.mark("consensus disk is not known yet");
       this.#abstain(from, request);
       return;
     }
     const keyString = toMapKey(request.key);
-    const pending: PendingVote = { from, request, electorate, text: keyString };
+    const pending: PendingVote = { from, request, electorate, keyString };
     if (this.#reading.has(keyString)) {
       this.#runSerialized(keyString, request.key, (record) => this.#voteAfterRead(pending, record));
       return;
@@ -132,11 +134,12 @@ export class Acceptor {
 
   #vote(pending: PendingVote, stored: VoteRecord | undefined): void {
     const { eligibility, recover, runtime } = this.#deps;
-    const { from, request, electorate, text: keyString } = pending;
+    const { from, request, electorate, keyString } = pending;
     if (stored === UNREADABLE) {
       this.#abstain(from, request);
       return;
     }
+    // A missing record means "never voted" only if it cannot have been lost with an earlier disk.
     if (stored === undefined && !eligibility.canTrustAbsence(electorate)) {
       runtime.probes.mark("consensus record may be lost");
       recover(keyString, request.key);
@@ -145,6 +148,7 @@ export class Acceptor {
     }
     const record = stored ?? NO_VOTES;
     switch (request.kind) {
+      // A peek reads the record without changing it.
       case "peek":
         this.#confirm(pending, record);
         return;
@@ -159,7 +163,7 @@ export class Acceptor {
 
   #promise(pending: PendingVote<VoteMessageByKind<"prepare">>, record: VoteRecord): void {
     const { records, runtime } = this.#deps;
-    const { request, text: keyString } = pending;
+    const { request, keyString } = pending;
     const order = compareBallots(request.ballot, record.promised);
     if (order < 0) {
       this.#refuse(pending, record);
@@ -189,14 +193,14 @@ export class Acceptor {
       return;
     }
     const accepted = new VoteRecord(ballot, ballot, state);
-    this.#deps.records.write(pending.text, key, accepted);
+    this.#deps.records.write(pending.keyString, key, accepted);
     this.#confirm(pending, accepted);
   }
 
   /** Responds with the record once it is durable (I2). */
   #confirm(pending: PendingVote, record: VoteRecord): void {
     const { records, watch } = this.#deps;
-    const settled = records.settled(pending.text);
+    const settled = records.settled(pending.keyString);
     if (settled === undefined) this.#sendVote(pending, record, records.isSound);
     else watch(settled.then((isDurable) => this.#sendVote(pending, record, isDurable)));
   }
@@ -312,7 +316,10 @@ export class RecordTable {
     this.#probes = probes;
   }
 
-  /** Whether this disk may still send votes. */
+  /**
+   * False after a failed write has left the contents of the disk unknown, so that no more votes may
+   * be sent (I5).
+   */
   get isSound(): boolean {
     return !this.#isBroken;
   }

@@ -57,7 +57,10 @@ interface Group {
   readonly all: number;
   /** The number of members in a quorum. */
   readonly quorum: number;
-  /** Any set of this many other members intersects every quorum that contained a given member. */
+  /**
+   * The intersection size: any set of this many nodes, not counting a given member, intersects
+   * every quorum that contained that member.
+   */
   readonly others: number;
 }
 

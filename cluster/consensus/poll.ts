@@ -19,7 +19,10 @@ export interface PollListener {
   onResponse(poll: Poll): void;
   /** Called before the request is resent to voters that have not voted. May end the poll. */
   onResend(poll: Poll): void;
-  /** Called when the voters of the key have changed since the poll began. */
+  /**
+   * Called when the plan, that is, the configuration of the key's voters, has changed since the
+   * poll began.
+   */
   onPlanChange(poll: Poll): void;
 }
 

@@ -114,6 +114,7 @@ class Proposal implements PollListener {
 
   onResend(): void {}
 
+  /** Starts over when the plan, the configuration of the key's voters, has changed. */
   onPlanChange(): void {
     if (this.#isGet) this.#peek(false);
     else this.#prepare();
@@ -165,11 +166,13 @@ class Proposal implements PollListener {
     const agreed = poll.findQuorum(accepted);
     const bytes = state ?? this.#getLocalState(accepted);
     const isMissing = bytes === undefined && accepted.counter > 0;
+    // The buggify site forces the slow path, although a quorum already agrees.
     if (agreed !== 0 && !probes.buggify("consensus no quick read")) {
       if (isMissing) {
         this.#peek(true);
         return;
       }
+      // The get completes after a single round.
       this.#mark("consensus read at once");
       this.#finish(poll, agreed, decodeState(bytes));
       return;
@@ -206,6 +209,10 @@ class Proposal implements PollListener {
     this.#pause(this.#peekRetries, () => this.#peek(true));
   }
 
+  /**
+   * The planted bug "consensus-stale-get": completes a get with one voter's response. A `roll` (the
+   * hash of the voters' disk ids) of 0 means that the responder did not vote.
+   */
   #finishFromMinority(poll: Poll): void {
     const agreeing = poll.answers.findIndex(
       (response) => response !== undefined && response.roll !== 0,
@@ -225,6 +232,7 @@ class Proposal implements PollListener {
     const cached = prepared.take(this.#keyString, this.#electorate.plan, record);
     if (cached === undefined) return false;
     if (polls.context.runtime.probes.buggify("consensus forgets its lead")) return false;
+    // In these labels, the "lead" is the cached ballot that allows the prepare step to be skipped.
     this.#mark("consensus went on from its lead");
     this.#propose(cached.nextStep(), decodeState(record!.state));
     return true;
@@ -417,6 +425,7 @@ const PREPARED_BALLOTS_MAX = 4096;
 
 interface PreparedBallot {
   readonly ballot: Ballot;
+  /** The hash of the voter configuration under which the ballot was accepted. */
   readonly plan: number;
 }
 

@@ -4,7 +4,7 @@
 //  1. The node sends a peek (a read-only request for ballots and state) to the other voters.
 //  2. It waits for enough responses from eligible voters whose roll (the hash of the voters' disk
 //     ids) equals its own: every quorum that included the lost disk must contain one of these
-//     voters (Electorate.outlasts).
+//     voters (Electorate.intersectsQuorumsWith).
 //  3. The highest promise and the newest state among the responses become the record.
 // voter-eligibility.ts proves that this is sufficient.
 
@@ -69,8 +69,8 @@ class Recovery implements PollListener {
     this.#onEnd = onEnd;
     const { polls } = parts;
     const electorate = polls.context.getElectorate(key);
-    const question = { kind: "peek", key, wantsState: true } as const;
-    this.#poll = polls.begin({ electorate, request: question, skipsSelf: true }, this);
+    const request = { kind: "peek", key, wantsState: true } as const;
+    this.#poll = polls.begin({ electorate, request, skipsSelf: true }, this);
   }
 
   start(): void {
@@ -120,7 +120,10 @@ class Recovery implements PollListener {
 // on demand, and a disk never counts as complete.
 
 const STEP_MS = 100;
-/** The pause after a pass over all peers. Passes repeat, because a new plan may add peers. */
+/**
+ * The pause after a pass over all peers. Passes repeat, because a new plan (assignment of keys to
+ * nodes) may add peers.
+ */
 const PASS_INTERVAL_MS = 2000;
 /** After this many unanswered requests for a page, the walk moves on to the next peer. */
 const PAGE_ATTEMPTS_MAX = 30;
@@ -193,6 +196,7 @@ export class RecoveryWalk {
     const { file, eligibility, electorates, runtime } = this.#parts;
     const peers = electorates.peers!;
     const isKnown = eligibility.isKnownTo(peers);
+    // `isSuccessor` means that this disk replaces an earlier disk of the node.
     if (file.isSuccessor && !eligibility.isComplete(peers)) this.#walk(peers);
     const isIdle = this.#progress === undefined;
     const delayMs = isIdle && isKnown ? PASS_INTERVAL_MS : STEP_MS;
@@ -267,6 +271,7 @@ export class RecoveryWalk {
     runtime.probes.mark(
       progress.wasPeerComplete ? "consensus walked a peer" : "consensus walked a part",
     );
+    // If the peer's own records were incomplete, only "a part" was walked, which does not count.
     if (progress.wasPeerComplete) file.recordWalked(progress.peer);
     this.#end(progress);
   }

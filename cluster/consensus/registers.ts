@@ -83,6 +83,7 @@ interface RunningComponents {
   readonly acceptor: Acceptor;
   readonly eligibility: VoterEligibility;
   readonly recoveries: Recoveries;
+  /** Recovers all lost records in the background; undefined without `lists`. */
   readonly walk: RecoveryWalk | undefined;
   readonly list: KeyLister;
   readonly queues: RequestQueues;
@@ -108,7 +109,7 @@ export class Registers {
       runtime,
       send,
       getElectorate: (key) => this.#electorates.getForKey(key),
-      deliverLocally: (ask) => this.#running?.acceptor.receive(runtime.nodeId, ask),
+      deliverLocally: (request) => this.#running?.acceptor.receive(runtime.nodeId, request),
     });
   }
 

@@ -104,15 +104,18 @@ export class RegisterRequest {
     if (change === undefined) return state;
     const outcome = state.findOutcome(change.id);
     if (outcome === "over") {
+      // The client has already closed this request, so its outcome is no longer stored.
       probes.mark("consensus request was over");
       return undefined;
     }
     if (outcome !== undefined && !probes.isPlanted("consensus-retry-twice")) {
+      // An earlier attempt of this request was already decided.
       probes.mark("consensus met its own request");
       this.isSwapped = outcome === "written";
       return state;
     }
     const isOutcomeUnknown = this.#mayBeEvicted(state, change.id.client, nowMs);
+    // The planted bug applies a request although an earlier attempt may have been applied.
     if (isOutcomeUnknown && !probes.isPlanted("consensus-does-doubtful")) return undefined;
     this.#evictionsAtFirstProposal ??= state.evictions;
     this.isSwapped = change.kind === "put" || isSameValue(state.value, change.expected);

@@ -132,9 +132,14 @@ export class Sweep {
     });
   }
 
-  /** Whether this disk can vote on every key on which an earlier disk of this node voted. */
+  /**
+   * Whether this disk can vote on every key on which an earlier disk of this node voted: a missing
+   * record must mean that the node never voted on the key (`canTrustAbsence`).
+   */
   #coversAllKeys(): boolean {
     const { eligibility, electorates } = this.#parts;
+    // `own` lists the electorates (voter sets) that include this node; `peers` are their other
+    // nodes.
     const { own, peers } = electorates;
     // Whether the node had an earlier disk is known only after the handshake with every peer.
     if (own === undefined || peers === undefined || !eligibility.isKnownTo(peers)) return false;

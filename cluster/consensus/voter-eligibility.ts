@@ -111,6 +111,7 @@ export class VoterEligibility implements DiskRegister {
   /** I2: whether the absence of a record means that this node never voted on the key. */
   canTrustAbsence(electorate: Electorate): boolean {
     const { file, runtime } = this.#parts;
+    // The planted bug lets a replacement disk vote as if no records had been lost.
     if (!file.isSuccessor || runtime.probes.isPlanted("consensus-amnesia-votes")) return true;
     let walked = 0;
     for (const [i, node] of electorate.allNodes.entries()) {
@@ -171,6 +172,7 @@ export class VoterEligibility implements DiskRegister {
       }
       case "welcome":
         if (disk !== file.disk || file.getPeer(from)?.hasStoredOurDisk === true) return;
+        // These labels count replacement disks and first disks. `own` is the sender's disk id.
         runtime.probes.mark(
           message.isSuccessor ? "consensus disk after another" : "consensus disk is the first",
         );

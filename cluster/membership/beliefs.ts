@@ -48,7 +48,10 @@ export interface BeliefsParts {
   readonly onIncarnation: (member: Member) => void;
   /** Called when a member that was believed dead reports that it is alive. */
   readonly onReturn: (member: Member) => void;
-  /** Called when another process uses this node's name with a higher incarnation. */
+  /**
+   * Called when another process uses this node's name with a higher incarnation. `boot` is the id
+   * of that process.
+   */
   readonly onDuplicateName: (boot: number) => void;
 }
 
@@ -87,7 +90,10 @@ export class Beliefs {
     for (const member of this.#parts.context.list.all()) this.#clearSuspicion(member);
   }
 
-  /** Handles an alive message. With `isQuiet` it is not gossiped, as all other members have it. */
+  /**
+   * Handles an alive message. With `isQuiet` the message is not gossiped, because all other members
+   * already have it.
+   */
   handleAlive(message: AliveMessage, from: NodeId, isQuiet = false): void {
     if (message.node === this.self.node) {
       this.#handleOwnAlive(message, from);

@@ -64,6 +64,7 @@ interface StalledEvent {
   readonly kind: "stalled";
   readonly atMs: number;
   readonly node: NodeId;
+  /** How late the timer that revealed the stall fired. */
   readonly lateMs: number;
 }
 

@@ -24,8 +24,8 @@ import {
 import { ExponentialArrivals, type HeartbeatArrivals, NormalArrivals } from "./phi-accrual.ts";
 
 /**
- * In probe intervals. Longer gaps between heartbeats count as outages and are ignored. The first
- * heartbeat counts as a gap of this length.
+ * The longest normal gap between heartbeats, in probe intervals. Longer gaps count as outages and
+ * are ignored. The first heartbeat counts as a gap of this length.
  */
 const GAP_MAX_INTERVALS = 2;
 /** Akka's settings for the normal model, for an interval of one second. */

@@ -45,7 +45,10 @@ interface JoiningParts {
 /** A pending check whether the process that has a name is still alive. */
 interface Challenge {
   readonly node: NodeId;
-  /** The boot id of the process that holds the name; `boot` is that of the joining process. */
+  /**
+   * The boot id (a unique id of a process) of the process that holds the name; `boot` is that of
+   * the joining process.
+   */
   readonly known: number;
   readonly boot: number;
   readonly admit: () => void;
@@ -152,6 +155,7 @@ export class Joining {
   handleDuplicateName(boot: number): void {
     const { context, onBanned } = this.#parts;
     if (!this.#duplicates.recordClaim(boot)) return;
+    // The "rival" in this label is another live process with this node's name.
     context.runtime.probes.mark("membership met a rival");
     this.#reportRefusal(context.self, context.self, "duplicate");
     if (context.boot > boot) onBanned();

@@ -17,6 +17,7 @@ export interface MemberContext {
   /** The runtime's timers, with detection of stalls. */
   readonly timers: StallWatch;
   readonly list: MemberList;
+  /** This node's health score (Lifeguard's local health multiplier). */
   readonly awareness: Awareness;
   readonly outbox: Outbox;
   readonly onEvent: (event: MembershipEvent) => void;
@@ -49,6 +50,7 @@ export function createMemberContext(
   const timers = new StallWatch({
     clock,
     timers: runtime.timers,
+    // A timer that is late by the fraction `stallShare` of a probe interval counts as a stall.
     limitMs: probes.isPlanted("stall-uncounted")
       ? Number.POSITIVE_INFINITY
       : settings.stallShare * settings.probeIntervalMs,
@@ -57,6 +59,7 @@ export function createMemberContext(
       onEvent({ kind: "stalled", atMs: clock.nowMs(), node: self, lateMs });
     },
   });
+  // Whether the member died or left so long ago that it no longer gets gossip.
   const isLongGone = (member: Member): boolean =>
     member.isGone && clock.nowMs() - member.sinceMs >= settings.gossipToTheDeadMs;
   const keepsOrder = probes.isPlanted("order-kept");

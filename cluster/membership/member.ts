@@ -78,7 +78,10 @@ export class Member {
 interface MemberListParts {
   readonly self: NodeId;
   readonly random: RandomStream;
-  /** Whether the member is removed from the order at the next round. */
+  /**
+   * Whether the member died or left so long ago that it is removed from the order at the next
+   * round.
+   */
   readonly isLongGone: (member: Member) => boolean;
   /**
    * A bug planted to test the simulator: the order is never shuffled, and new members come last.

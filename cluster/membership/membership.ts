@@ -62,7 +62,10 @@ export interface MembershipParts {
   readonly onMeta: (node: NodeId, meta: Uint8Array) => void;
 }
 
-/** The parts handled before admission. All other parts refer to members not yet known. */
+/**
+ * The kinds of message parts that are handled before admission. All other kinds refer to members
+ * that this node does not know yet.
+ */
 const KINDS_BEFORE_ADMISSION = new Set<Part["kind"]>([
   "ping",
   "ack",
@@ -196,6 +199,7 @@ export class Membership implements Liveness {
     datagram: Datagram,
     isAdmitted: boolean,
   ): void {
+    // True for the member list sent to a joining node, whose entries need not be gossiped.
     let isQuiet = false;
     for (const part of datagram.parts) {
       // The previous part may have stopped this process.

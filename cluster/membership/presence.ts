@@ -1,5 +1,5 @@
 // Reports which nodes of the ring are up, according to membership, for routing this node's
-// requests. Each member's metadata is the epoch of the ring that it uses.
+// requests. Each member's metadata is the epoch (version number) of the ring that it uses.
 //
 // A node of the ring that membership has not discovered yet is treated as follows:
 //  1. It counts as up at first. Otherwise a node that has just started, and so has an empty member

@@ -32,6 +32,7 @@ interface Probe {
   readonly beganMs: number;
   readonly cancelTimeout: () => void;
   isAnswered: boolean;
+  /** The number of other members that were asked to ping the member. */
   helpers: number;
   nacks: number;
 }

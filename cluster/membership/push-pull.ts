@@ -69,7 +69,10 @@ export class PushPull {
     this.#context.outbox.sendList(to, { first: head, others: head }, this.#encodeStates());
   }
 
-  /** Exchanges lists with a member that is alive again, as it may list others that are back too. */
+  /**
+   * Exchanges lists with a member that was believed dead and is alive again, because its list may
+   * show that other members are alive too, as after a healed partition.
+   */
   syncWithRevived(member: Member): void {
     const { runtime, settings } = this.#context;
     const nowMs = runtime.clock.nowMs();

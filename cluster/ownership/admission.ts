@@ -57,7 +57,9 @@ interface PendingAdmission {
   readonly sinceMs: number;
   readonly others: readonly NodeId[];
   readonly refusedBy: Set<NodeId>;
+  /** The time of the first refusal. */
   refusedMs: number;
+  /** The explanation in the latest refusal. */
   text: string;
   /** Settles the promise of `requestAdmission`; undefined once the node has started alone. */
   settle: ((error?: ClusterError) => void) | undefined;
@@ -114,6 +116,7 @@ export class Admission {
     const message = decodeOwnershipMessage(payload);
     const { cluster, current, onMessage } = this.#parts;
     const { founding = 0 } = current() ?? {};
+    // `founding` identifies the initial ring of a cluster; it is 0 for a sender that has no ring.
     const isSameFounding =
       message.founding === 0 || founding === 0 || message.founding === founding;
     if (message.kind === "refused") this.#handleRefusal(from, message.reason, message.text);

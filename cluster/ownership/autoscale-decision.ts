@@ -79,7 +79,7 @@ export function decideScaling(
   settings: Autoscale,
 ): Decision {
   const { members, replicas, nowMs } = state;
-  const { need, what: metric } = computeNeed(members, loads, settings);
+  const { need, metric } = computeNeed(members, loads, settings);
   const noChange = (reason: string): Decision => ({
     action: "none",
     count: 0,
@@ -132,7 +132,7 @@ function computeNeed(
   members: readonly RingNode[],
   loads: ReadonlyMap<NodeId, Load>,
   settings: Autoscale,
-): { readonly need: number; readonly what: string } {
+): { readonly need: number; readonly metric: string } {
   const sumNeed = (name: keyof Load): number =>
     members.reduce((sum, { id, capacity }) => {
       const load = loads.get(id);
@@ -140,8 +140,8 @@ function computeNeed(
     }, 0);
   const [requests, bytes] = [sumNeed("requestsPerSecond"), sumNeed("storedBytes")];
   return requests >= bytes
-    ? { need: requests, what: "requests" }
-    : { need: bytes, what: "stored bytes" };
+    ? { need: requests, metric: "requests" }
+    : { need: bytes, metric: "stored bytes" };
 }
 
 /** Chooses the node to remove; undefined if every candidate is the last in a required rack. */
@@ -187,6 +187,7 @@ interface ScalingEvent extends Decision {
   readonly kind: "scaling";
   readonly atMs: number;
   readonly dc: string;
+  /** The version of the ring that was evaluated. */
   readonly epoch: number;
   /** The number of members in the data centre. */
   readonly nodes: number;

@@ -57,8 +57,8 @@ interface AutoscalerParts extends Omit<ScalerParts, "settings" | "dismiss">, Aut
 /** A load report expires after this many intervals. */
 const REPORT_EXPIRY_INTERVALS = 3;
 /**
- * Planted bugs that let every voter decide. The first alone is harmless, as the ring is changed by
- * compare-and-set.
+ * Planted bugs that let every voter (a node that votes on ring changes) make scaling decisions. The
+ * first bug alone is harmless, as the ring is changed by compare-and-set.
  */
 const ALL_VOTERS_DECIDE_BUGS = ["autoscale-all-decide", "two-scalers-act"];
 
@@ -274,7 +274,7 @@ class Scaler {
       if (!settings.isDryRun) await this.#machines.retireIdle(listRingNodes(ownership), reports);
       // The measured load still reflects the previous ring.
       if (sinceMs < settings.smoothingMs) return;
-      for (const [dc, replicas] of this.#replicas()) {
+      for (const [dc, replicas] of this.#computeMaxReplicasByDc()) {
         const members = ownership.ring.nodes.filter((node) => node.dc === dc);
         if (members.length === 0) continue;
         const decision = this.#decide(ownership.epoch, { dc, members, replicas }, reports);
@@ -291,7 +291,7 @@ class Scaler {
   }
 
   /** The highest replica count of any keyspace, by data centre. */
-  #replicas(): Map<string, number> {
+  #computeMaxReplicasByDc(): Map<string, number> {
     const maxReplicas = new Map<string, number>();
     for (const { replicas } of this.#parts.keyspaces) {
       for (const [dc, count] of Object.entries(replicas)) {
@@ -364,6 +364,7 @@ class Scaler {
         throw new ClusterError("CLUSTER_CHANGE", text);
       }
       const { keyspaces, runtime, settings } = this.#parts;
+      // The planted bug declares nodes permanently lost (`gone`) instead of moving their data.
       const skipsHandoff = leave.length > 0 && runtime.probes.isPlanted("autoscale-ends-at-once");
       const gone = current.ring.nodes.slice(settings.min).map(({ id }) => id);
       const request = skipsHandoff ? { gone, force: true } : { join, leave };

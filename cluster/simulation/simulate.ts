@@ -1,5 +1,5 @@
-// Runs a scenario with many seeds: creates a plan from each seed, runs it, and shrinks failing
-// plans.
+// Runs a scenario with many seeds: creates a plan (the nodes, faults and client operations of a
+// run) from each seed, runs it, and shrinks failing plans.
 
 import type { HistoryEvent } from "../checking/history.ts";
 import type { RandomStream } from "../runtime.ts";
@@ -86,10 +86,13 @@ export interface SimulationResult {
   readonly events: number;
   readonly operations: number;
   readonly faultsByKind: Record<string, number>;
+  /** How often each labelled code path (`probes.mark`) was reached. */
   readonly marks: Record<string, number>;
+  /** The settings and fault limits within which the scenario's guarantees hold. */
   readonly envelope: Scenario["envelope"];
-  /** The highest values that any plan reached of the fault limits in `envelope`. */
+  /** For each fault limit in `envelope`, the highest value that any plan reached. */
   readonly used: EnvelopeUsage;
+  /** The scenario's own measurements, accumulated over all seeds. */
   readonly measures: Measures;
   readonly violations: readonly SimulationViolation[];
   /** The number of operations that each checker checked. */

@@ -58,7 +58,11 @@ const RECONCILE_INTERVAL_MS = 100;
 const AVAILABILITY_MIN = 0.99;
 
 interface CapPlan extends ClusterPlan {
-  readonly cut: { readonly fromMs: number; readonly toMs: number };
+  /** The start and end of the partition. */
+  readonly cut: {
+    readonly fromMs: number;
+    readonly toMs: number;
+  };
   /** The number of operations in the original plan. A shrunk plan need not show every effect. */
   readonly originalOperationCount: number;
 }
@@ -153,6 +157,7 @@ interface Observations {
   readonly keysWithSiblings: number;
   readonly keysReconciled: number;
   readonly keysWithSiblingsAfter: number;
+  /** The number of keys whose replicas differ at the end. */
   readonly keysUnequal: number;
 }
 
@@ -261,6 +266,7 @@ export const cap = createComparisonScenario({
     { name: "digest-as-data", description: "a digest is treated as if it contained the versions" },
     { name: "read-first-answer", description: "a read returns the response of a single replica" },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: 3, diskLosses: 0, membershipChanges: 0 },
   draw,
   listSettings: (plan) =>

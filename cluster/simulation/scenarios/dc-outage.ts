@@ -14,8 +14,8 @@
 //  O1. If the reachable replicas can satisfy a level, requests at that level succeed as usual.
 //  O2. At all other levels no request succeeds. Once the nodes have detected the outage, which
 //      takes the majority at most NOTICE_MAX_MS, each request is refused with CLUSTER_UNAVAILABLE.
-//      (The siblings checker detects a refused write that was stored anyway.) O3. CATCH_UP_MAX_MS
-//      after the return of the data centre, all replicas have caught up.
+//      The siblings checker detects a refused write that was stored anyway.
+//  O3. CATCH_UP_MAX_MS after the return of the data centre, all replicas have caught up.
 
 import type { HistoryEvent, Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -90,6 +90,7 @@ interface Outage {
 interface OutagePlan extends ClusterPlan {
   readonly outage: Outage;
   readonly lostDc: string;
+  /** True if the data centre is partitioned away, false if it loses power. */
   readonly isCut: boolean;
 }
 
@@ -137,6 +138,7 @@ function createShape(ringNodes: readonly RingNode[], dcs: readonly string[]): Si
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 200,
+    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
     antiEntropy: { intervalMs: 60_000, confirmMs: 200 },
   };
 }
@@ -186,7 +188,10 @@ function getSessionLevel({ shape }: ClusterPlan, session: number): (typeof LEVEL
   return LEVELS[Math.floor(session / (dcs + 1))]!;
 }
 
-/** Gives each session its consistency level. The auditor keeps its own settings. */
+/**
+ * Gives each session its consistency level. The auditor, the client that reads all keys at the end,
+ * keeps its own settings.
+ */
 function createOverrides(plan: OutagePlan): (session: string) => SessionOverrides {
   return (session) => {
     if (!session.startsWith("s")) return {};
@@ -200,7 +205,10 @@ function createOverrides(plan: OutagePlan): (session: string) => SessionOverride
 
 type Phase = "before" | "during" | "after";
 
-/** A group of counts (outcome.ts). */
+/**
+ * The requests of one phase: how many were sent (`asked`), how many succeeded (`answered`), and
+ * their latencies.
+ */
 type PhaseCounts = {
   readonly asked: number;
   readonly answered: number;
@@ -353,8 +361,10 @@ function collectCounts(
     // Clients in the surviving data centres, and clients in the failed one.
     left: countSide(false),
     lost: countSide(true),
+    // The number of (key, replica) pairs that were missing versions when the outage ended.
     lackingCopies: lacking,
     hints: countHints(world.nodeEvents),
+    // The time until all hints were delivered.
     hintsMs: buildTimeCounts([hintsMs]),
     caughtUpMs: buildTimeCounts([doneMs]),
     repair: countRepair(world.nodeEvents, outage.toMs, auditMs),
@@ -369,6 +379,7 @@ export const dcOutage = createComparisonScenario({
     { name: "refused-is-written", description: "a refused write is stored anyway" },
     { name: "return-unnoticed", description: "replicas are not compared when a node returns" },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: REPLICAS, diskLosses: 0, membershipChanges: 0 },
   draw,
   listSettings: (plan) => {

@@ -93,12 +93,12 @@ const BUGS: readonly PlantedBug[] = [
 const MARKS: readonly string[] = [
   "a datagram was no message", // it could not be decoded
   "a hand-back met a failing store", // a storage error during hint delivery
-  "a hint could not be kept",
+  "a hint could not be kept", // storing the hint failed
   "a hint was handed back", // delivered to its target
   "a hint was kept",
   "a key took an epoch", // a write used a new actor epoch
-  "a late answer differed",
-  "a node stood in for a primary",
+  "a late answer differed", // a replica's response arrived after the read had returned
+  "a node stood in for a primary", // it acted as a fallback node
   "a read repaired a replica",
   "a read waited for its repair",
   "a read was hedged",
@@ -109,7 +109,7 @@ const MARKS: readonly string[] = [
   "a silent replica was passed over", // an unresponsive replica was skipped
   "buggify a replica fails a read",
   "buggify a replica says that it is overloaded",
-  "buggify an epoch ends early",
+  "buggify an epoch ends early", // a write is forced to use a new actor epoch
   "digests differed",
 ];
 
@@ -143,8 +143,10 @@ export const defaultScenario = createClusterScenario({
   description: "a cluster of 3 to 9 nodes, with random settings and random faults",
   bugs: BUGS,
   marks: MARKS,
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: {
-    // Plans may also use the weaker durability levels `os` and `memory`.
+    // Plans may also use the weaker durability levels `os` (writes are not synced) and `memory`
+    // (writes may still be in the process's buffers).
     os: "only in plans without power losses",
     memory: "only in plans without process kills",
     diskLossesBetweenRepairs: "W-1 replicas of each key",
@@ -158,6 +160,7 @@ export const defaultScenario = createClusterScenario({
   draw,
   getOverrides: ({ shape }, random) => {
     const isLww = shape.keyspace.conflicts === "lww";
+    // Whether each put returns the key's values and context, as a get does.
     const wantsValues = isLww || random.split("habits").nextBelow(2) === 0;
     return () => ({ wantsValues });
   },

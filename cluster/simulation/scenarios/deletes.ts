@@ -46,7 +46,10 @@ const KINDS: readonly SimulatedFault["kind"][] = [
 ];
 
 const GRACE_MS = 3000;
-/** Plain vector clocks are drawn less often, since a delete may leave values that it has seen. */
+/**
+ * The conflict policies to draw from. Plain vector clocks are drawn less often than `dvv`, since
+ * with them a delete may fail to remove values that its client had read.
+ */
 const CONFLICTS = ["dvv", "dvv", "lww", "vector-clock"] as const;
 const TIMEOUT_MS = 1000;
 /**
@@ -104,6 +107,7 @@ function drawShape(
     keyspace: createKeyspace({
       name: "data",
       replicas: { dc1: n },
+      // The number of request ids kept per key to detect retries.
       requestMemory: LONG_ABSENCE.requestMemory,
       quorum: isSloppy ? "sloppy" : "strict",
       conflicts: CONFLICTS[random.nextBelow(CONFLICTS.length)]!,
@@ -120,6 +124,7 @@ function drawShape(
     },
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: 300,
+    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
     antiEntropy: { intervalMs: 2000 + random.nextBelow(2000), confirmMs: 200, graceMs: GRACE_MS },
   };
 }
@@ -224,6 +229,7 @@ function drawCrash(
   return {
     faults,
     ringChanges: [
+      // `gone` declares the node dead, so that the ring change does not wait for it.
       { atMs: atMs + 200, members, gone: [node] },
       { atMs: atMs + forMs, members: ids },
     ],
@@ -270,7 +276,8 @@ function drawStartMs(random: RandomStream, untilMs: number): number {
 }
 
 /**
- * Checks that no tombstones or foreign keys remain after the idle time. `operations` counts keys.
+ * Checks that after the idle time no node stores a tombstone, or a key that it does not own. The
+ * verdict's `operations` is the number of keys.
  */
 async function checkPurged(
   { final, nodes, endRing }: Pick<ClusterRun, "final" | "nodes" | "endRing">,
@@ -300,6 +307,8 @@ async function checkPurged(
 }
 
 function collectCounts({ world, final }: ClusterRun): Record<string, number> {
+  // `keysForgotten` counts purged tombstones, `keysGivenBack` counts keys handed off to their
+  // owners, and `timesStopped` counts the reaper's reports that it waits for members that are down.
   const counts = { keysUsed: final.size, keysForgotten: 0, keysGivenBack: 0, timesStopped: 0 };
   for (const { event } of world.nodeEvents) {
     if (event.kind === "tombstones-reaped") counts.keysForgotten += event.keys;
@@ -335,6 +344,7 @@ export const deletes = createClusterScenario({
   ],
   // The coverage label of a completed ring change.
   marks: ["a change of the ring came to its end"],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { machinesDownAtOnce: 2, diskLosses: 0 },
   draw,
   check: async (run, plan) => {

@@ -54,6 +54,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
     keyspace: createKeyspace({ ...keyspace, durability: STORE_DURABILITY }),
     antiEntropy: {
       intervalMs: 1000 + scenarioRandom.nextBelow(4000),
+      // How long a difference between replicas must persist before it is repaired.
       confirmMs: 100 + scenarioRandom.nextBelow(400),
     },
   };
@@ -101,7 +102,10 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
   };
 }
 
-/** Flips bits in a disjoint set of keys on each node, so that a key loses at most one more copy. */
+/**
+ * Draws faults that flip bits in a disjoint subset of the keys (`share`) on each node, so that a
+ * key loses at most one more copy.
+ */
 function drawDamage(
   random: RandomStream,
   { ringNodes, requestSettings, keyspace }: SimulatedCluster,
@@ -160,6 +164,7 @@ export const everything = createClusterScenario({
   ],
   // The coverage labels of a completed ring change and a completed partition transfer.
   marks: ["a change of the ring came to its end", "a node has all that it takes over"],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLossesBetweenRepairs: "W-1 nodes in total", membershipChanges: 2 },
   draw,
   check: (run, plan) => {

@@ -33,10 +33,14 @@ import { STORE_DURABILITY } from "../world/stores.ts";
 import { RunTrace } from "../world/trace.ts";
 
 const SETTINGS = resolveMembershipSettings("lan");
-/** The delay of a heartbeat, in mean intervals, that reaches threshold 8. */
+/**
+ * How late a heartbeat must be, in mean heartbeat intervals, for the phi accrual failure detector
+ * to reach its threshold of 8.
+ */
 const PHI_INTERVALS = 8 * Math.LN10;
 const CRASHES_IN_1000 = 20;
 const CRASHES_IN_100 = 10;
+/** How long a run with each failure detector continues after the crashes. */
 const PHI_AFTER_MS = 60_000;
 const SWIM_AFTER_MS = 30_000;
 
@@ -183,10 +187,12 @@ function predictSwim(members: number): Counts {
   return {
     idleMessages: 2000 / probeIntervalMs,
     rumourMs: predictRumourMs(members),
+    // How often each member retransmits a rumour.
     rumourMessagesEach: computeRetransmitLimit(retransmitMult, members),
     swimFirstProbeMs: (Math.E / (Math.E - 1)) * probeIntervalMs,
     firstSuspectMs: 2 * probeIntervalMs,
     deadMs: predictDeadMs(members),
+    // The longest time between two probes of one member by another, in round-robin order.
     roundRobinMs: (2 * members - 1) * probeIntervalMs,
   };
 }
@@ -229,6 +235,7 @@ export const gossip1000: Scenario = {
     { name: "rumours-once", description: "an update is sent to one member only" },
     { name: "suspicion-stays", description: "a suspicion never times out" },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
   draw,
   run,

@@ -124,6 +124,7 @@ function drawLimits(
       return { hints: { countMax: random.nextBelow(20) } };
     case 1: {
       const windowMs = Math.floor(virtualMs / (4 + random.nextBelow(8)));
+      // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
       const antiEntropy = { intervalMs: 2000 + random.nextBelow(3000), confirmMs: 200 };
       return { hints: { windowMs }, antiEntropy };
     }
@@ -228,7 +229,8 @@ function checkReplicaCount(
   const { held } = beforeAudit!;
   const n = Math.max(0, ...[...held.values()].map(({ length }) => length));
   const acknowledged = countAcknowledgedCopies(requestSettings.write, keyspace.replicas);
-  // After a hint has expired, all replicas except the unavailable one have the write.
+  // If hints can expire, the unavailable replica may never receive the write, so at most N - 1
+  // copies are required.
   const copies = hints?.windowMs === undefined ? acknowledged : Math.min(acknowledged, n - 1);
   const missing = new Map<string, { readonly violation: Violation; count: number }>();
   let operations = 0;
@@ -314,6 +316,7 @@ function collectCounts(run: ClusterRun, { absences }: HintsPlan): Counts {
     superseded: sum(({ superseded }) => superseded),
     pending: sum(({ pending }) => pending),
     refused: run.world.probes.marks()["a hint was refused"] ?? 0,
+    // How often a fallback node deleted its copy of a key after delivering the hint.
     copiesGivenUp: run.world.probes.marks()["a copy was given up"] ?? 0,
     bytesMax: Math.max(0, ...hintEvents.map(({ bytes }) => bytes)),
     absences: absences.length,
@@ -358,11 +361,14 @@ export const hintsScenario = createClusterScenario({
     { name: "hints-expire-early", description: "hints expire after half of their window" },
     { name: "no-hints", description: "a fallback node stores no hint for the primary" },
   ],
-  // Labels passed to `probes.mark`; the result reports how often each was reached.
+  // Labels passed to `probes.mark`; the result reports how often each was reached. A hint is
+  // "handed back" when it is delivered, and a copy is "given up" when the fallback node then
+  // deletes it. A node "stood in" when it acted as a fallback node.
   marks: [
     ...["a copy was given up", "a hint expired", "a hint was handed back", "a hint was refused"],
     "a node stood in for a primary",
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   check: (run, plan) => {

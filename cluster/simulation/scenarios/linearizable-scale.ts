@@ -127,19 +127,22 @@ export const linearizableScale = createClusterScenario({
     },
     {
       name: "consensus-unread-keys",
-      description: "keys are not read into the new voters before these decide without the old ones",
+      description:
+        "the new voters decide without the old ones before the existing keys were copied to them",
     },
     {
       name: "former-voters-vote",
       description: "former voters keep voting according to the old ring",
     },
   ],
-  // Labels passed to `probes.mark`; the result reports how often each was reached.
+  // Labels passed to `probes.mark`. They count completed ring changes, records that a former voter
+  // deleted, and completed handovers of a node's keys to the new voters.
   marks: [
     "a change of the ring came to its end",
     "consensus forgot a key",
     "consensus handed all keys over",
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 1, machinesDownAtOnce: 1 },
   draw,
   check: (run, plan) => {

@@ -219,7 +219,9 @@ export function checkRegisterRun(run: ClusterRun, plan: ClusterPlan): RunVerdict
   ];
   const counts: Counts = {
     linearizable: { ...countLinearizableKeys(history, STATES_MAX) },
+    // The requests sent (`asked`) and successful (`answered`), by operation type.
     asked: countRequestsByType(history, plan.chaosMs),
+    // The same counts for the other data centres while one is partitioned away.
     centreCut: { ...duringPartition },
     retried: answers.filter(({ attempts }) => attempts > 1).length,
   };
@@ -318,8 +320,11 @@ export const linearizable = createClusterScenario({
       description: "a get returns the newest value among a minority of voters",
     },
   ],
-  // Labels passed to `probes.mark`; the result reports how often each was reached.
+  // Labels passed to `probes.mark`. They count requests that fail because the outcome of an earlier
+  // attempt may have been evicted, and attempts that arrive after their client has closed the
+  // request.
   marks: ["consensus may have forgotten a request", "consensus request was over"],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 1, membershipChanges: 0 },
   draw,
   check: checkRegisterRun,

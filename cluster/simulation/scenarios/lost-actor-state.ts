@@ -113,6 +113,7 @@ function draw(random: RandomStream, virtualMs: number): ClusterPlan {
       },
       timeoutMs: TIMEOUT_MS,
       attemptTimeoutMs: 100,
+      // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
       antiEntropy: { intervalMs: 2000, confirmMs: 200 },
     },
   };
@@ -144,12 +145,14 @@ export const lostActorState = createClusterScenario({
     { name: "r-one", description: "a read queries only one replica" },
     { name: "w-one", description: "a write is acknowledged after only one replica has stored it" },
   ],
+  // Maps the names above to the names of the same planted bugs in the cluster code.
   bugAliases: {
     "empty-read": "reads-answered-empty",
     "fresh-request-id": "retries-renamed",
     "r-one": "read-one-less",
     "w-one": "ack-after-one",
   },
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: {
     n: NODES,
     r: QUORUM,

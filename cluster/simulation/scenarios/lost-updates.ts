@@ -135,6 +135,7 @@ export const lostUpdates = createComparisonScenario({
       description: "a coordinator assigns a new request id to a write",
     },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: 3, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
   listSettings: ({ shape }) =>

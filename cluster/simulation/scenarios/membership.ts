@@ -77,11 +77,11 @@ async function run(
   const checkers = {
     views: new MemberViewChecker(plan as MemberPlan, truth),
     stalls: new StallChecker(plan as MemberPlan, truth),
-    strangers: new ForeignNodeChecker(plan as MemberPlan, truth),
+    foreignNodes: new ForeignNodeChecker(plan as MemberPlan, truth),
   };
   const handleEvent = (observer: NodeId, event: MembershipEvent): void => {
     checkers.stalls.onEvent(observer, event);
-    checkers.strangers.onEvent(observer, event);
+    checkers.foreignNodes.onEvent(observer, event);
     times.recordEvent(observer, event);
     world.probes.mark(`membership ${event.kind}`);
   };
@@ -101,7 +101,7 @@ async function run(
   const runChecks = (): void => {
     truth.poll();
     checkers.views.poll();
-    checkers.strangers.poll();
+    checkers.foreignNodes.poll();
     world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
   };
   world.scheduler.schedule(CHECK_INTERVAL_MS * 1000, runChecks, "plain");
@@ -114,7 +114,7 @@ async function run(
   }
   scheduleDeathRecording(world, shape, times);
   await world.run(chaosMs, shape.endMs - chaosMs);
-  const { views, stalls, strangers: foreignNodes } = checkers;
+  const { views, stalls, foreignNodes } = checkers;
   const verdicts = [...views.getVerdicts(), stalls.getVerdict(), foreignNodes.getVerdict()];
   const outcome = buildSeedOutcome(world, [], [...verdicts, checkProcessErrors(world)]);
   // There are no clients, so the script's actions count as operations.
@@ -182,7 +182,9 @@ function computeMetrics(counts: Counts): ScenarioMetrics {
 interface Death {
   readonly atMs: number;
   observers: number;
+  /** The time from the death until an observer first reported the node as suspect or dead. */
   firstMs: number;
+  /** For each observer, the milliseconds from the death until it declared the node dead. */
   readonly deadAt: Map<NodeId, number>;
 }
 
@@ -234,8 +236,11 @@ export const membershipScenario: Scenario = {
   description:
     "five to fifteen members detect failed nodes, and converge on one member list afterwards",
   bugs: MEMBERSHIP_BUGS,
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { durability: STORE_DURABILITY, membershipChanges: 0 },
-  // Labels passed to `probes.mark`; the result reports how often each was reached.
+  // Labels passed to `probes.mark`; the result reports how often each was reached. "Reunited"
+  // counts exchanges of member lists with a member that was believed dead, and "refused" counts
+  // rejected nodes. "No verdict" means that phi accrual skipped failure detection after a stall.
   marks: [
     "membership reunited",
     "membership dropped a probe after a stall",

@@ -57,8 +57,8 @@ const SCRIPT_TIMEOUT_MS = 6000;
 const SCRIPT_ATTEMPT_TIMEOUT_MS = 100;
 const CLOG_END_MS = 1500;
 /**
- * How long all datagrams are dropped: the maximum time for a datagram, a sync and a second
- * datagram.
+ * How long all datagrams are dropped. This covers the longest time for the put to reach n1, be
+ * synced there, and be sent on to the other replicas.
  */
 const TOTAL_LOSS_MS = 60;
 
@@ -180,6 +180,7 @@ export const plainQuorum = createClusterScenario({
     },
     { name: "read-first-answer", description: "a read returns the response of a single replica" },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: SCRIPT_NODES, r: 2, w: 2, diskLosses: 0, membershipChanges: 0 },
   draw,
   getOverrides: () => () => ({}),

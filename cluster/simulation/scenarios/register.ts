@@ -75,6 +75,7 @@ export const registerScenario = createClusterScenario({
     { name: "silent-read", description: "the response to a completed read is never sent" },
     { name: "blind-store", description: "a replica replaces a newer value with an older one" },
   ],
+  // Maps the names above to the names of the same planted bugs in the cluster code.
   bugAliases: {
     "ack-before-sync": "consensus-early-answer",
     "no-write-back": "consensus-stale-get",
@@ -82,6 +83,7 @@ export const registerScenario = createClusterScenario({
     "silent-read": "reads-unanswered",
     "blind-store": "consensus-no-promise",
   },
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   check: ({ history, auditMs, world }) => {

@@ -97,14 +97,15 @@ function createClusterConfig(ids: readonly string[]): SimulatedCluster {
     timeoutMs: TIMEOUT_MS,
     attemptTimeoutMs: ATTEMPT_TIMEOUT_MS,
     valueBytes: 200,
+    // Anti-entropy repairs a difference once it has persisted for `confirmMs`.
     antiEntropy: { intervalMs: 10_000, confirmMs: 200 },
   };
 }
 
 /**
- * Counts the extra epochs that replicas started for keys on which they already had one. A key has
- * one epoch per replica that coordinates its writes (`ActorEpochs`); an additional epoch means that
- * a counter was lost.
+ * Counts the extra actor epochs that replicas started for keys on which they already had an epoch.
+ * A key has one epoch per replica that coordinates its writes (`ActorEpochs`); an additional epoch
+ * means that the replica lost its write counter.
  */
 async function countEpochs({ nodes, final }: ClusterRun, shape: SimulatedCluster): Promise<number> {
   const { name, conflicts } = shape.keyspace;
@@ -181,6 +182,7 @@ export const rollingRestart = createComparisonScenario({
       description: "a node starts a new epoch after a clean shutdown",
     },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { n: REPLICAS, diskLosses: 0, machinesDownAtOnce: 1 },
   draw,
   listSettings: ({ shape, faults }) => [

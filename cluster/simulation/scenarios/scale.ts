@@ -99,6 +99,7 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
     ...(shapeRandom.nextBelow(2) === 0 ? { hints: { countMax: 0 } } : {}),
     antiEntropy: {
       intervalMs: shapeRandom.nextBelow(3) === 0 ? 3000 : RARE_ANTI_ENTROPY_MS,
+      // How long a difference between replicas must persist before it is repaired.
       confirmMs: 200,
     },
   };
@@ -243,6 +244,10 @@ function drawChangeOptions(
   return { capacities, ...(isAborted ? { abortAfterMs: random.nextBelow(1500) } : {}) };
 }
 
+/**
+ * Sums the fraction of the ring that moved (`movedShare`), the minimum that had to move
+ * (`idealShare`), and the keys and bytes transferred (`keysTaken`, `bytesTaken`).
+ */
 function collectCounts({ rings, transferred, world }: ClusterRun): Counts {
   let [moved, ideal, changes] = [0, 0, 0];
   const inOrder = [...new Map(rings.map((ring) => [ring.epoch, ring])).values()];
@@ -259,8 +264,10 @@ function collectCounts({ rings, transferred, world }: ClusterRun): Counts {
 }
 
 /**
- * Counts the completed and the aborted ring changes, and sums the duration of the completed ones in
- * seconds: from when the first node learns of the change until the first node learns of its end.
+ * Counts the completed (`settled`) and the aborted (`givenUp`) ring changes, and sums the duration
+ * of the completed ones in seconds: from when the first node learns of the change until the first
+ * node learns of its end. A "plan" event reports that a node has moved to the next step of a
+ * change.
  */
 function measureChangeTimes({ nodeEvents: events }: World): Counts {
   const steps = new Map<number, { readonly step: string; readonly atMs: number }>();
@@ -300,12 +307,14 @@ function createScaleScenario(name: string, description: string, isScaleOut: bool
     name,
     description,
     bugs: BUGS,
-    // Labels passed to `probes.mark`; the result reports how often each was reached.
+    // Labels passed to `probes.mark`. They count completed ring changes, aborted ring changes, and
+    // nodes that have fetched all partitions that they take over.
     marks: [
       "a change of the ring came to its end",
       "a change of the ring was given up",
       "a node has all that it takes over",
     ],
+    // The settings and fault limits within which the checked guarantees hold.
     envelope: { diskLosses: 0, membershipChanges: 3 },
     draw: (random, virtualMs) => drawScale(isScaleOut, random, virtualMs),
     check: (run, plan) => {

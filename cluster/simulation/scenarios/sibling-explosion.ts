@@ -136,6 +136,7 @@ export const siblingExplosion = createComparisonScenario({
       description: "a write does not replace the versions that its client had read",
     },
   ],
+  // The settings and fault limits within which the checked guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   listSettings: ({ shape }) =>

@@ -6,14 +6,14 @@
 // same as without data loss. In some seeds the losses are random; in others they are scripted for
 // the worst moment:
 //
-//   unreachable    Writes reach a quorum while the other replicas are cut off. Then one node of the
-//                  quorum loses its data, just when the other replicas return and the rest of the
-//                  quorum is cut off. If it copies only from reachable nodes, it misses the writes.
-//   in-flight A write reaches one replica immediately, some late, and the rest never. The first
-//                  replica loses its disk, and restarts before the write arrives at the replicas
-//                  from which it copies the lost data.
-//   everywhere     The disks of most nodes are corrupted at once, each in the records of different
-//                  keys. No store is intact, but no record is corrupt on all nodes.
+//  - Unreachable: writes reach a quorum while the other replicas are cut off. Then one node of the
+//    quorum loses its data, just when the other replicas return and the rest of the quorum is cut
+//    off. If it copies only from reachable nodes, it misses the writes.
+//  - In flight: a write reaches one replica immediately, some late, and the rest never. The first
+//    replica loses its disk, and restarts before the write arrives at the replicas from which it
+//    copies the lost data.
+//  - Everywhere: the disks of most nodes are corrupted at once, each in the records of different
+//    keys. No store is intact, but no record is corrupt on all nodes.
 
 import { checkLostWrites } from "../../checking/lost-writes.ts";
 import { checkRegular } from "../../checking/regular.ts";
@@ -122,6 +122,7 @@ function createPlanGenerator(loss: Loss) {
       valueBytes: 500,
       antiEntropy: {
         intervalMs: 5000 + shapeRandom.nextBelow(10_000),
+        // A difference is repaired after `confirmMs`; scrubbing pauses for `restMs` between rounds.
         confirmMs: 200,
         scrub: { bytesPerSecond: 1e6, restMs: 2000 },
       },
@@ -274,7 +275,10 @@ const BITS_MAX = 60;
  */
 const CORRUPTION_INTERVAL_MS = 4000;
 
-/** Corrupts the disks of most nodes repeatedly. Some nodes keep running, and others restart. */
+/**
+ * Corrupts the disks of most nodes repeatedly, each in a different subset of the keys (`share`).
+ * Some nodes keep running, and others restart.
+ */
 function drawDamageEverywhere(
   random: RandomStream,
   { nodes, fromMs, untilMs }: Pick<LossScriptOptions, "nodes" | "fromMs" | "untilMs">,
@@ -300,10 +304,13 @@ function collectCounts({ world }: ClusterRun): Counts {
     losses: (world.counts.byKind()["disk-loss"] ?? 0) + (world.counts.byKind().corruption ?? 0),
     damageFound: 0,
     scrubFindings: 0,
+    // Corrupt stores that were quarantined and replaced with empty stores.
     storesSetAside: 0,
     keysSalvaged: 0,
     rebuilds: 0,
+    // Rebuilds that may have missed acknowledged writes, because too many replicas had lost data.
     uncertain: 0,
+    // The keys and bytes that rebuilds copied from other replicas.
     keysTaken: 0,
     bytesTaken: 0,
     readsRefused: 0,
@@ -346,6 +353,7 @@ function createLossScenario(name: Loss, description: string): Scenario {
     name,
     description,
     bugs: name === "corruption" ? [...BUGS, ...DAMAGE_BUGS] : BUGS,
+    // The settings and fault limits within which the checked guarantees hold.
     envelope: {
       machinesDownAtOnce: 2,
       // How many replicas may be missing data at once, until they have been rebuilt.

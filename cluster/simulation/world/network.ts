@@ -107,7 +107,10 @@ export class SimulatedNetwork {
     this.#getDelayUs = getDelayUs;
   }
 
-  /** Registers a node. Pass `plain` as `kind` if `receive` leaves no pending promises. */
+  /**
+   * Registers a node. Pass `plain` as `kind` if `receive` leaves no pending promises, so that the
+   * scheduler need not drain the microtask queue after it.
+   */
   attach(node: NodeId, receive: Receiver, kind: EventKind = "promises"): void {
     this.#receivers.set(node, { receive, kind });
   }

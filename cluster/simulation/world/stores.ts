@@ -11,7 +11,10 @@ import { loadEngine } from "../../../engines/registry.ts";
 import type { NodeId, RandomStream, Runtime } from "../../runtime.ts";
 import type { SeedPlan } from "../scenario.ts";
 
-/** The durability of every store, unless a plan overrides it. */
+/**
+ * The durability of every store, unless the seed's plan overrides it. With `group` (group commit),
+ * a write is acknowledged after a sync that it shares with concurrent writes.
+ */
 export const STORE_DURABILITY: Durability = "group";
 const ENGINES = ["hashlog", "lsm", "memory"] as const;
 const DATA_DIR = "/data";

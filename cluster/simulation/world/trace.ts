@@ -1,4 +1,4 @@
-// The digest of a run: equal digests mean equal runs.
+// Computes the digest of a simulation run: two runs with equal digests had the same events.
 //
 // `add` mixes time, node, kind and payload of an event into two 32-bit lanes. Each lane is
 // multiplied by its own odd constant, and rotated.
