@@ -174,7 +174,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const { pid } = await up("redis", "--keep");
       expect(fs.statSync(path.join(data(), "control")).mode & 0o077).toBe(0);
       expect(await order("kill", "redis-7")).toMatchObject(
-        refused(64, 'no server "redis-7" here;'),
+        refused(64, 'unknown server "redis-7";'),
       );
       process.kill(pid, "SIGKILL");
       await vi.waitFor(async () => expect(await order("kill", "redis-1")).toMatchObject(nobody), {

@@ -54,7 +54,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
     tried: [
       { settings: {}, opsPerSec: expect.any(Number) },
       { settings: { slow: false }, why: "no waiting", gain: { ratio: expect.any(Number) } },
-      { failure: expect.stringContaining("unknown setting nonsense") },
+      { failure: expect.stringContaining("no setting nonsense") },
     ],
   });
   expect(answer.gain.ciPercent[0]).toBeGreaterThan(0);

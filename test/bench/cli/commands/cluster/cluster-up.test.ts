@@ -126,7 +126,7 @@ test("a failed cluster up leaves no settings behind that would affect a retry", 
   });
   const empty = await clusterUp(a, "--nodes", "1", "--engine", "null", ...port);
   expect(empty.err).toContain(
-    "engine null cannot be used in a cluster, which requires persistence and scans",
+    "engine null cannot be used for cluster nodes, which require persistence and scans",
   );
   const weak = ["--engine", "sqlite", "--durability", "memory"];
   const { exit, err } = await clusterUp(a, "--nodes", "1", ...weak, ...port);

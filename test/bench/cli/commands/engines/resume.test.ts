@@ -64,7 +64,7 @@ describe("an interrupted comparison", () => {
 
     const resumed = await engines(TWICE, folder);
     expect(resumed).toMatchObject({ exit: 0, trials: ["hashlog 2", "memory 2"] });
-    expect(resumed.err).toContain("4 of them are already complete");
+    expect(resumed.err).toContain("4 of them are already done");
     const result = readResult(folder);
     expect(result.rows.filter(({ run }) => run === 1)).toEqual(kept);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([4, 4]);
@@ -161,7 +161,7 @@ describe("an interrupted comparison", () => {
     fs.rmSync(marker);
 
     const { exit, err } = await cli(...args);
-    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are already complete")]);
+    expect([exit, err]).toEqual([0, expect.stringContaining("2 of them are already done")]);
     const result = readResult(out);
     expect(result.rows.map(({ run }) => run)).toEqual([1, 2, 1, 2]);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([2, 2]);

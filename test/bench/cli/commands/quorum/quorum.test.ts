@@ -199,7 +199,7 @@ describe("a sweep over quorums", () => {
     expect(out).toMatch(
       /Near ties.*: ONE, LOCAL_ONE and LOCAL_QUORUM.*\n.*run-to-run variation is unknown/,
     );
-    expect(out).toMatch(/^reads +writes .* stale reads +in a +in b .* lost +available$/m);
+    expect(out).toMatch(/^reads +writes .* stale reads +in a +in b .* lost updates +available$/m);
     expect(out).toContain("  rejected ALL: requests can fail while a data centre is down");
   });
 
