@@ -30,6 +30,7 @@ const FRAME_BYTES = 256 * 1024;
 const HEADER_BYTES = 8;
 const EMPTY = Buffer.alloc(0);
 
+/** Clients send `get` and `put`, nodes forward them as `read` and `write`, and `answer` replies. */
 const Kind = { get: 1, put: 2, read: 3, write: 4, answer: 5 } as const;
 
 type MessageHandler = (kind: number, requestId: number, key: Buffer, value: Buffer) => void;
@@ -50,6 +51,7 @@ class Outbox {
     if (this.#end + length > this.#bytes.length) this.#flush();
     if (!this.#isFlushScheduled) {
       this.#isFlushScheduled = true;
+      // Flush in the next event-loop tick.
       systemTimer.nextTurn(() => {
         this.#isFlushScheduled = false;
         this.#flush();
@@ -117,7 +119,7 @@ function dial(port: number, handler: MessageHandler): Connection {
 
 interface PendingRequest {
   readonly client: Outbox;
-  readonly lastRequestId: number;
+  readonly clientRequestId: number;
   readonly value: Buffer;
 }
 
@@ -143,7 +145,7 @@ class Replica {
         this.#lastRequestId = (this.#lastRequestId + 1) >>> 0;
         this.#pending.set(this.#lastRequestId, {
           client: from,
-          lastRequestId: requestId,
+          clientRequestId: requestId,
           value: found,
         });
         const peerKind = isWrite ? Kind.write : Kind.read;
@@ -172,7 +174,7 @@ class Replica {
   #handleResponse(requestId: number): void {
     const request = this.#pending.get(requestId);
     this.#pending.delete(requestId);
-    request?.client.send(Kind.answer, request.lastRequestId, EMPTY, request.value);
+    request?.client.send(Kind.answer, request.clientRequestId, EMPTY, request.value);
   }
 }
 

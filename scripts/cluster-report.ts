@@ -4,8 +4,10 @@
 // also measures a minimal cluster (bare-cluster.ts), and durable writes in etcd if etcd is
 // installed.
 //
-// `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. To select parts:
-// `npm run -s cluster:report -- engines share even values neighbours overload durable`.
+// `npm run -s cluster:report` takes 17 minutes on an otherwise idle machine. To select parts: `npm
+// run -s cluster:report -- engines share even values neighbours overload durable`. `share` is the
+// throughput relative to the minimal cluster, `even` is the run at a constant rate, and
+// `neighbours` is the latency while other clients misbehave.
 
 import { spawn } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -39,7 +41,11 @@ interface Row {
   readonly notes: readonly string[];
   readonly perOperation: readonly {
     readonly operation: string;
-    readonly service: { readonly p50: number; readonly p99: number };
+    /** The service time in nanoseconds, from sending the request to its response. */
+    readonly service: {
+      readonly p50: number;
+      readonly p99: number;
+    };
   }[];
 }
 
@@ -49,6 +55,7 @@ type Run = (clients: number, properties: Properties, warmup?: number) => Promise
 
 interface RunningCluster {
   readonly address: string;
+  /** The result of the load phase. */
   readonly loaded: Row;
   /** The folder of each node. */
   readonly nodeDirs: readonly string[];

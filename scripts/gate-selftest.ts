@@ -46,7 +46,10 @@ const interrupt = new AbortController();
 const dataDir = new DataDir(path.join(ROOT, "results"));
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.on(signal, () => interrupt.abort());
 
-/** @param slowdown the slowdown of head relative to base; 0.2 makes it 20% slower */
+/**
+ * @param slowdown how much slower the candidate (`head`) is than the baseline (`base`); 0.2 makes
+ *        it 20% slower
+ */
 async function runGate(slowdown: string): Promise<GateVerdict> {
   let runs = 0;
   const createRunOptions = (fraction: string) => {
@@ -59,7 +62,9 @@ async function runGate(slowdown: string): Promise<GateVerdict> {
   );
   const evaluation = await runTrial({
     rules: { ...DEFAULT_RULES, isPaired: true },
+    // The metrics to compare.
     wanted: [parseMetricRequest("opsPerSec")!],
+    // Both sides must have the same machine and settings.
     allowDifferent: false,
     maxRuns,
     measure: (sides, round) => {

@@ -25,7 +25,10 @@ export function findPageCommands(page: string): PageCommand[] {
 
 /** The optional programs and the data folder of this machine. */
 export interface Programs {
-  /** The folder of the third-party benchmark programs (docs/rivals.md); undefined if not built. */
+  /**
+   * The folder of the "rivals": third-party benchmark programs with db_bench's interface
+   * (docs/rivals.md). Undefined if they are not built.
+   */
   readonly rivals: string | undefined;
   readonly hasDbBench: boolean;
   /** The folder for stores that one command creates and the next one reuses. */

@@ -48,6 +48,7 @@ async function startNode(dir: string): Promise<NodeProcess> {
   return NodeProcess.start({
     config,
     engine: await loadEngine("lsm"),
+    // Schedules callbacks for the next event-loop tick.
     turns: systemTimer,
     ringRandom: new Random(1),
     runtime: createRuntimeWithoutNetwork("n1", { clock: systemClock, timer: systemTimer }),

@@ -29,6 +29,7 @@ function publish(out: string, author: string): number {
   const ownEngines = OWN_ENGINES.filter((name) =>
     rows.some(({ engine }) => engine.split(" ")[0] === name),
   );
+  // --maker-of discloses that the publisher develops these engines.
   const makerArgs = ownEngines.length === 0 ? [] : ["--maker-of", ownEngines.join(",")];
   return runRingbench(["publish", out, "--to", SITE, "--by", author, ...makerArgs]);
 }

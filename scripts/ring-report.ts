@@ -115,6 +115,7 @@ function printChanges(): void {
         const random = new Random(seed + 100);
         return measureTime(() => plan(first.ring, nodes, RULES, strategy, random));
       });
+      // The fraction of the data that moved. `idealShare` is the minimum fraction that had to move.
       const moved = median(runs.map(({ result }) => movedShare(result.moves)));
       const { imbalance, violations } = runs[0]!.result;
       return [
@@ -184,6 +185,7 @@ function printGrowth(): void {
       heaviest = Math.max(heaviest, grown.imbalance.replicas.heaviest);
     }
     const peakLoads = [first, shrunk, regrown].map((result) => result.imbalance.replicas.heaviest);
+    // The last column is the load bound from the tests of Cassandra's token allocator.
     return [tokens, ...[...peakLoads, heaviest, 1 + 4 / (tokens * 3)].map((x) => x.toFixed(3))].map(
       String,
     );

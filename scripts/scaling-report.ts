@@ -47,6 +47,7 @@ function printRing(): void {
       ...[nodes, ring.tokens.length, encodeRing(ring).length].map((count) =>
         count.toLocaleString("en"),
       ),
+      // The fraction of the data that moved, and the minimum fraction that had to move.
       formatPercent(movedShare(joined.moves)),
       formatPercent(idealShare(createNodes(nodes), createNodes(nodes + 1))),
       joined.imbalance.replicas.heaviest.toFixed(3),
@@ -70,8 +71,10 @@ async function printMembership(): Promise<void> {
       random: new Random(1).split(members),
       members,
       deaths,
+      // The time from the last crash to the end of the run.
       afterMs: 30_000,
       detector: "swim",
+      // No deliberate bug is enabled.
       planted: undefined,
     });
     const { idleMessages, idleBytes, joinMs, allDeadMs } = measured;

@@ -112,6 +112,7 @@ load: { clients: ${store === "cassandra" ? 8 : 16} }
   );
   const rows: readonly Pick<Row, "staleness">[] = JSON.parse(text).rows;
   const isConsistent = ({ staleness }: Pick<Row, "staleness">) => {
+    // `gone` counts the acknowledged writes that were lost.
     const { staleReads, gone, linearizable } = staleness!;
     return staleReads === 0 && gone === 0 && linearizable?.verdict === true;
   };

@@ -126,6 +126,7 @@ function createYcsbWorkload(name: string, options: WorkloadOptions): CoreWorkloa
     `ringbench.seed=${options.seed}`,
     ...given.map(([property, value]) => `${property}=${value}`),
   ];
+  // The lane is this load generator's position among several generators.
   const { lane } = options;
   return new CoreWorkload(resolveProperties([], overrides), { name, ...(lane && { lane }) });
 }

@@ -1,5 +1,5 @@
-// Sums the statistics of several engines. Ratios, mean latencies and information about an
-// individual open are omitted, because they cannot be added. User bytes written and read are also
+// Sums the statistics of several engines. Ratios, mean latencies and the details of how each engine
+// was opened are omitted, because they cannot be added. User bytes written and read are also
 // omitted: the engines count every replica, so only the cluster knows the logical totals. Only the
 // first background failure is kept.
 
@@ -22,6 +22,7 @@ const SUMS = [
   "writes",
   "mappedWrites",
 ] as const;
+/** Statistics that are broken down by component or purpose; each entry is summed separately. */
 const SUMS_BY_PART = ["bytesWritten", "bytesRead", "memoryBytes"] as const;
 
 type Sums = { -readonly [K in keyof EngineStats]: EngineStats[K] };

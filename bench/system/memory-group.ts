@@ -2,9 +2,9 @@
 // group (cgroup). Data that exceeds the limit is then read from the device, as on a machine with
 // that much memory.
 //
-// All trials of a store share one cgroup. A cached page stays charged to the cgroup that first read
-// it, so a new cgroup could use those pages without being charged for them (see "Memory Ownership"
-// in Linux's Documentation/admin-guide/cgroup-v2.rst).
+// All processes that successively open the same store share one cgroup. A cached page stays charged
+// to the cgroup that first read it, so a new cgroup could use those pages without being charged for
+// them (see "Memory Ownership" in Linux's Documentation/admin-guide/cgroup-v2.rst).
 
 import fs from "node:fs";
 import path from "node:path";

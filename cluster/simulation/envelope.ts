@@ -42,6 +42,7 @@ export function maxEnvelopeUsage(a: EnvelopeUsage, b: EnvelopeUsage): EnvelopeUs
 /** Measures the plan. Throws when it exceeds the envelope of the scenario (I1, I2). */
 export function measurePlan(scenario: Scenario, plan: SeedPlan): EnvelopeUsage {
   const { envelope, repairMs = Number.POSITIVE_INFINITY } = scenario;
+  // The sets of nodes that replicate the same keys.
   const holders = scenario.holders?.(plan) ?? [plan.nodes.map(({ id }) => id)];
   const usage: EnvelopeUsage = {
     diskLosses: plan.faults.filter(({ kind }) => kind === "disk-loss").length,

@@ -14,10 +14,12 @@ export interface SeedOutcome {
   /** A hash of all events of the run, as 16 hexadecimal digits. */
   readonly digest: string;
   readonly virtualMs: number;
+  /** The number of events that the scheduler ran. */
   readonly events: number;
   /** The number of client requests. */
   readonly operations: number;
   readonly faultsByKind: Readonly<Record<string, number>>;
+  /** How often each labelled code path was reached, for coverage. */
   readonly marks: Readonly<Record<string, number>>;
   readonly verdicts: readonly Verdict[];
   /** Counts that the checkers report in addition to violations. */
@@ -28,7 +30,10 @@ export interface SeedOutcome {
   readonly timeline?: readonly TimelineEvent[];
 }
 
-/** Counts that checkers report in addition to violations. A field is absent if none counted it. */
+/**
+ * Counts that checkers report in addition to violations. A field is absent if no checker reported
+ * it.
+ */
 export interface Measures {
   /** Violations of session guarantees that the run's settings do not provide. */
   readonly guarantees?: Readonly<Record<string, Pick<GuaranteeCount, "checked" | "violated">>>;

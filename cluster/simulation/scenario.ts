@@ -76,7 +76,9 @@ export interface Scenario {
   readonly envelope: Envelope;
   /** After this long without faults, all replicas are equal. Default: nothing is repaired. */
   readonly repairMs?: number;
-  /** Returns the replicas of each set of keys. Default: every node holds every key. */
+  /**
+   * Returns the sets of nodes that replicate the same keys. Default: every node holds every key.
+   */
   holders?(plan: SeedPlan): readonly (readonly NodeId[])[];
   /** Labels of code paths that some seed must reach. Paths never reached are printed with 0. */
   readonly marks?: readonly string[];

@@ -5,7 +5,7 @@ const RUNS_MAX = 8;
 
 export const policy: CompactionPolicy = {
   name: "tiny",
-  runs: RUNS_MAX,
+  runs: RUNS_MAX, // the most sorted runs that level 0 holds without a compaction
   plan({ levels }) {
     const [runs = []] = levels;
     if (runs.length <= RUNS_MAX) return undefined;

@@ -62,7 +62,7 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
     copies: 1,
     durability: "os",
     notes: [],
-    promise: "linearizable",
+    promise: "linearizable", // the consistency guarantee of this store
     // Reports who created the data. The three results are fixed by the ServedStore interface.
     owner: async () => {
       const names = (await ignoreMissing(readdir(dir))) ?? [];
@@ -73,7 +73,7 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
       await mkdir(dir, { recursive: true });
       await writeFile(join(dir, MARKER_FILE), "");
     },
-    hasOrder: async () => true,
+    hasOrder: async () => true, // the records can be scanned in key order
     clear: () => rm(dir, { recursive: true, force: true }),
     close: async () => {},
   };

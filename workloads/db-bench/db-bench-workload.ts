@@ -51,6 +51,7 @@ export class DbBenchWorkload implements Workload {
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly fieldCount = 1;
+  /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   private readonly random: Random;
   private readonly keyBytes: number;

@@ -148,8 +148,8 @@ interface HotspotOptions {
 /**
  * YCSB's skewed-latest generator: draws a rank and subtracts it from the newest acknowledged key.
  *
- * The rank is drawn from `newest` items, not `newest` + 1, so key 0 is drawn only if it is the only
- * key.
+ * With `newest` as the newest key number, the rank is drawn from `newest` items, not `newest` + 1,
+ * so key 0 is drawn only if it is the only key.
  */
 export class Latest implements IntegerGenerator {
   private readonly basis: { readonly lastValue: number };

@@ -75,7 +75,9 @@ class Mix implements Pattern {
   /** The live records are those with `oldest` <= key number < `next`. */
   private oldest: number;
   private next: number;
+  /** This load generator's position among several, each of which inserts different keys. */
   private readonly lane: Lane;
+  /** The first key number that this run inserts. */
   private readonly loaded: number;
 
   constructor(properties: PropertyReader<string>, { records, lane }: PatternSize) {

@@ -76,6 +76,7 @@ export interface PatternSize {
   readonly clients: number;
   /** The number of data centres, at least 1. Client i is in data centre i mod `centres`. */
   readonly centres: number;
+  /** This load generator's position among several. */
   readonly lane: Lane;
 }
 
@@ -140,6 +141,7 @@ export class PatternWorkload implements Workload {
   readonly dataSet: string;
   readonly recordBytesMax: number;
   readonly fieldCount = 1;
+  /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   private readonly clients: number;
   private readonly pattern: Pattern;

@@ -12,9 +12,9 @@
 // A distribution is stored as a table of its quantiles at (i + 0.5) / n, from which clients draw at
 // random. So all distributions cost the same, and extreme outliers of the tail are cut off.
 //
-// See Atikoglu, Xu, Frachtenberg, Jiang and Paleczny, "Workload Analysis of a Large-Scale
-// Key-Value Store", SIGMETRICS 2012, section 5, pool ETC: keys extreme:30.7984,8.20449,0.078688 and
-// values pareto:214.476,0.348238.
+// See Atikoglu, Xu, Frachtenberg, Jiang and Paleczny, "Workload Analysis of a Large-Scale Key-Value
+// Store", SIGMETRICS 2012, section 5, for Facebook's general-purpose Memcached pool (ETC): keys
+// extreme:30.7984,8.20449,0.078688 and values pareto:214.476,0.348238.
 
 import { WorkloadError } from "../errors.ts";
 import { YCSB_THETA, ZipfianShape } from "../generators/zipfian.ts";

@@ -427,6 +427,7 @@ export class TraceWorkload implements Workload {
   readonly dataSet = TRACE.name;
   readonly recordBytesMax: number;
   readonly fieldCount = 1;
+  /** This workload does not verify the values that it reads. */
   readonly check = undefined;
   readonly trace: OperationTrace;
   private readonly loaded: readonly number[];

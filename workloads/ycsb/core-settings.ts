@@ -45,7 +45,9 @@ export interface CoreSettings {
   readonly readAllFields: boolean;
   readonly writeAllFields: boolean;
   readonly seed: number;
+  /** The exponent of the zipfian and latest distributions. */
   readonly theta: number;
+  /** Whether to use the exact Zipf distribution instead of YCSB's approximation. */
   readonly trueZipf: boolean;
   /** If undefined, values are YCSB's own random bytes. */
   readonly compressionRatio: number | undefined;

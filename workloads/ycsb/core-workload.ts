@@ -215,6 +215,7 @@ class CoreRunClient implements WorkloadClient {
   private readonly values: ValueSource;
   private readonly counter: AcknowledgedCounter;
   private readonly lane: Lane;
+  /** The number of records that exist before the run phase. */
   private readonly loaded: number;
   private readonly keyWriter: KeyWriter;
   private readonly readsField: boolean;

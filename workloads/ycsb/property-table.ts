@@ -100,7 +100,8 @@ const YCSB_PROPERTIES = {
     ...listExporterClasses("com.yahoo.ycsb"),
   ),
   exportfile: textProperty(undefined),
-  // YCSB's own template sets histogram, but also prints percentiles.
+  // YCSB's workload template sets measurementtype=histogram, and YCSB still prints percentiles with
+  // it, so that value is accepted too.
   measurementtype: refusedProperty(
     "hdrhistogram",
     HDR_HISTOGRAM_ONLY,

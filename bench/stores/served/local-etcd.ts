@@ -15,8 +15,9 @@ import {
 const POLL_INTERVAL_MS = 20;
 
 /**
- * The host in peer URLs. Links are cut in an HTTP proxy, and Go (in which etcd is written) bypasses
- * proxies for 127.0.0.1, so the peers use this other address of the local machine.
+ * The host in peer URLs. Partitions are injected by an HTTP proxy between the members, and Go (in
+ * which etcd is written) bypasses proxies for 127.0.0.1, so the peers use this other address of the
+ * local machine.
  */
 const PEER_HOST = "0.0.0.0";
 
@@ -66,6 +67,7 @@ class LocalEtcd extends ServerGroup {
       ],
       // Override the user's web proxy settings, which must not apply to peer traffic.
       env: { HTTP_PROXY: proxy, http_proxy: proxy, NO_PROXY: "", no_proxy: "" },
+      // The readiness check.
       answers: async () => (await this.#fetchState(name)) !== undefined,
     });
   }

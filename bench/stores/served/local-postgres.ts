@@ -75,6 +75,7 @@ interface PostgresConfig {
   /** The directory that contains the PostgreSQL binaries. */
   readonly binDir: string;
   readonly user: ServerUser | undefined;
+  /** Whether the servers run with `fsync` on. */
   readonly syncs: boolean;
 }
 
@@ -155,6 +156,7 @@ class LocalPostgres extends ServerGroup {
         SLOT: toSlotName(name),
       },
       ...(user && { user }),
+      // The readiness check.
       answers: async (pid) => this.#isReady(name, pid),
     });
   }

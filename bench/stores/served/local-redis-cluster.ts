@@ -89,14 +89,14 @@ class LocalRedisCluster extends ServerGroup {
     // all clients are non-loopback.
     const protectedModeArgs = network === undefined ? [] : ["--protected-mode", "no"];
     const settings = [...this.#persistenceArgs, ...cluster, ...protectedModeArgs];
-    const { command, answers } = createRedisStartOptions(
+    const { command, answers: isReady } = createRedisStartOptions(
       this.#getPort(name),
       settings,
       this.getHost(name),
     );
     await processes.start(name, {
       command: network?.wrapCommand(name, command) ?? command,
-      answers,
+      answers: isReady,
     });
   }
 

@@ -159,6 +159,7 @@ async function reservePersistentPorts(folder: ServerFolder, count: number): Prom
 
 export abstract class ServerGroup implements LocalServers {
   readonly names: readonly string[];
+  /** The directory, processes, ports and links of the servers. */
   protected readonly parts: ServerGroupDeps;
 
   constructor(deps: ServerGroupDeps) {

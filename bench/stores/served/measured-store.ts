@@ -56,6 +56,7 @@ export function createServedModule(
     version: () => version,
     cluster: { nodes, n, reads: use.read, writes: use.write, conflicts: "lww" },
     open: async () => {
+      // Tracks whether the store has acknowledged any write.
       const taken = { hasAny: isLoaded };
       const close = () => store.close();
       return createExternalMeasuredStore({

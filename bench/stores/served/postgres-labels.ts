@@ -7,6 +7,7 @@ import type { ServedStore, StoreUse } from "./served-store.ts";
 
 export interface PostgresServerInfo {
   readonly version: string;
+  /** Whether `fsync` is on. */
   readonly syncs: boolean;
   readonly standbys: number;
   /** The number of synchronous standbys, which are the ones that a commit may wait for. */
@@ -31,6 +32,7 @@ export type Labels = Required<
 export function computePostgresLabels(info: PostgresServerInfo, use: PostgresUse): Labels {
   const { read, write, pipelines } = use;
   const { standbys, syncs } = info;
+  // Whether every acknowledged write survives a failover.
   const keepsWrites = isOnEveryStandby(info, use);
   const isFresh = read === "primary" || (keepsWrites && write === "remote_apply");
   const readGuarantee = isFresh ? "never stale unless a failover occurs" : "may be stale";
@@ -41,6 +43,7 @@ export function computePostgresLabels(info: PostgresServerInfo, use: PostgresUse
   return {
     copies: 1 + standbys,
     durability: write === "off" ? "memory" : syncs ? "group" : "os",
+    // The consistency guarantee for reads.
     promise: isFresh ? "fresh until failover" : "eventual",
     keepsWrites,
     notes: [

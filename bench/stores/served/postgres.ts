@@ -1,7 +1,8 @@
 // The store adapter for PostgreSQL, using its native protocol.
 //
-// Records are rows of one table, `ringbench_SPACE`, whose comment marks it as created by ringbench.
-// The primary key index is sorted bytewise, so scans need no extra index.
+// Records are rows of one table, `ringbench_SPACE`, where SPACE is the name of the run's key space.
+// The table's comment marks it as created by ringbench. The primary key index is sorted bytewise,
+// so scans need no extra index.
 //
 // Consistency levels. Reads go to the `primary`, or to a `replica`, which may lag. The primary does
 // not know the ports of its standbys, so the address must list them. The write levels are the
@@ -27,6 +28,7 @@ export const postgresKind: ServedKind = {
   schemes: ["postgres", "postgresql"],
   reads: ["primary", "replica"],
   writes: ["on", "local", "remote_write", "remote_apply", "off"],
+  // An address may list several servers.
   members: true,
   async connect(address, use) {
     const driver = await loadDriver("pg", async () => (await import("pg")).default);
@@ -163,6 +165,7 @@ function createStore(
       const text = `${create}; COMMENT ON TABLE ${table} IS '${TABLE_COMMENT}'`;
       return first.query({ text }, [], () => {});
     },
+    // The records can always be scanned in key order.
     hasOrder: async () => true,
     clear: () => first.query({ text: `DROP TABLE IF EXISTS ${table}` }, [], () => {}),
     close: () => closeAll(new Set(pairs.flatMap(({ writer, reader }) => [writer, reader]))),
@@ -196,6 +199,7 @@ function createStatements(table: string) {
 const DONE: Found = { values: [], attempts: 1 };
 
 class PostgresClient implements StoreClient {
+  /** Writes do not need the causal context of an earlier read. */
   readonly wantsContext = false;
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;

@@ -226,6 +226,7 @@ async function openStore(
         `${joinDistinct(copies.map((n) => n - 1))}`,
       `append-only file: ${log}`,
     ],
+    // The driver discovers the new primary after a failover.
     findsPrimaries: true,
     ...createSpace(clusters, first, names, endpoint),
   };
@@ -257,6 +258,7 @@ function createSpace(
       }),
     claim: () =>
       withStoreErrors(async () => void (await cluster.set(names.marker, REDIS_MARKER_VALUE))),
+    // The records cannot be scanned in key order.
     hasOrder: async () => false,
     clear: () =>
       withStoreErrors(async () => {
@@ -292,7 +294,9 @@ interface ClientDeps {
 }
 
 class RedisClusterClient implements StoreClient {
+  /** Writes do not need the causal context of an earlier read. */
   readonly wantsContext = false;
+  /** Records can be written with an expiry time. */
   readonly expires = true;
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;

@@ -206,6 +206,7 @@ export function checkReplicaCount(
 ): void {
   const requiredReplicas = countRequiredReplicas(use);
   const needed = Math.max(requiredReplicas, use.read === "replica" ? 1 : 0);
+  // `isHurt` means that the store may be degraded by a fault, so missing replicas are tolerated.
   if (replicas.length >= needed || use.isHurt === true) return;
   const count = replicas.length === 1 ? "1 replica" : `${replicas.length} replicas`;
   const actual = `${endpoint} has ${count}`;

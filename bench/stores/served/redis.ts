@@ -1,8 +1,8 @@
 // The store adapter for Redis and compatible servers: Valkey, KeyDB, Dragonfly, Garnet and Kvrocks.
 //
-// Each record is one string, stored under its key with the prefix `ringbench:SPACE:`. Scans need
-// ordered keys, which Redis provides only in sorted sets, so if the workload scans, each write also
-// updates a sorted set of all keys.
+// Each record is one string, stored under its key with the prefix `ringbench:SPACE:`, where SPACE
+// is the name of the run's key space. Scans need ordered keys, which Redis provides only in sorted
+// sets, so if the workload scans, each write also updates a sorted set of all keys.
 //
 // Consistency levels. Reads go to the `primary`, or to a `replica`, which may lag. An `async` write
 // is acknowledged by the primary alone, and a `WAIT n` write once n replicas also have it. If fewer
@@ -120,6 +120,7 @@ function createSpace(
         return "nobody";
       }),
     claim: () => withStoreErrors(async () => void (await client.set(marker, REDIS_MARKER_VALUE))),
+    // The records can be scanned only if the sorted set of keys exists.
     hasOrder: () => withStoreErrors(async () => (await client.exists(index)) === 1),
     clear: () =>
       withStoreErrors(async () => {
@@ -144,7 +145,9 @@ interface ClientDeps {
 }
 
 class RedisClient implements StoreClient {
+  /** Writes do not need the causal context of an earlier read. */
   readonly wantsContext = false;
+  /** Records can be written with an expiry time. */
   readonly expires = true;
   readonly codeOf = STORE_ERRORS.codeOf;
   readonly isFatal = STORE_ERRORS.isFatal;

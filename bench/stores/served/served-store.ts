@@ -40,6 +40,7 @@ export interface ServedKind {
 export interface StoreUse {
   /** The name of the run's space, made of letters, digits and "-". */
   readonly space: string;
+  /** The consistency levels for reads and writes, from `ServedKind.reads` and `writes`. */
   readonly read: string;
   readonly write: string;
   /** The number of logical clients, each of which may have one request in flight. */

@@ -19,7 +19,9 @@ export interface LocalStoreOptions extends LocalOptions {
 
 export interface LocalKind {
   readonly nodes: { readonly default: number; readonly max: number };
-  /** 0 for stores in which every node holds every record. */
+  /**
+   * The maximum number of replicas per node; 0 for stores in which every node holds every record.
+   */
   readonly replicasMax: number;
   /** Returns why this topology is not supported, with advice, or undefined if it is supported. */
   readonly findIncompatibility?: (options: LocalCounts) => string | undefined;
@@ -31,6 +33,7 @@ export interface LocalKind {
   ) => Promise<LocalServers>;
 }
 
+/** `canCut` says whether network partitions can be injected between the servers. */
 type LocalCounts = Pick<LocalStoreOptions, "nodes" | "replicas" | "canCut">;
 
 /** Each Redis Cluster server uses two of the 20 ports in a port block (port-block.ts). */

@@ -1,5 +1,6 @@
 // Checks the cluster's guarantees to its clients. An anomaly is a violation if the settings of the
-// run guarantee that it cannot happen; otherwise it is only counted.
+// run guarantee that it cannot happen; otherwise it is only counted. The audit is the final phase
+// of a run, which reads every key from all replicas.
 //
 // Quorums provide a weaker form of monotonic writes. A read that began before the earlier write was
 // acknowledged may read one replica before that write arrives, and another replica after the later
@@ -21,7 +22,8 @@ import { checkMultiKeyReads, checkResponseMetadata } from "./responses.ts";
 
 /**
  * A replica that keeps this many request ids per key (`requestMemory`) detects every retry that
- * arrives within a few seconds. Plans with later retries need more (LONG_ABSENCE).
+ * arrives within a few seconds. Scenarios with later retries need more (see LONG_ABSENCE in
+ * ../cluster/plan.ts).
  */
 const SUFFICIENT_REQUEST_MEMORY = 64;
 
@@ -31,6 +33,7 @@ export function checkClusterGuarantees(
   expected: RunGuarantees,
 ): Verdict[] {
   const { history, auditMs, world, hints } = run;
+  // A flaky network may duplicate messages.
   const hasDuplicates = faults.some(({ kind }) => kind === "flaky");
   return [
     ...(shape.keyspace.conflicts === "lww"
@@ -52,6 +55,7 @@ function checkLwwKeyspace(run: ClusterRun, expected: RunGuarantees): Verdict[] {
   return [
     { ...lost!, lostUpdates } as Verdict,
     ...regular,
+    // `mayStay` allows overwritten values to remain stored.
     checkSiblings(history, { final, mayStay: true }),
     checkSessionGuarantees(history, []),
   ];
@@ -63,6 +67,7 @@ function checkSiblingKeyspace(
   areReadsRegular: boolean,
 ): Verdict[] {
   const { requestSettings, keyspace } = shape;
+  // Whether overwritten values may remain as siblings.
   const mayStay = !preventsResurrection(shape);
   const claimed: Guarantee[] = areReadsRegular ? ["read-your-writes", "monotonic-writes"] : [];
   const readsOverlap = doQuorumsOverlap(

@@ -19,7 +19,10 @@ import type { ClusterRun } from "../cluster/cluster-run.ts";
 export interface RunGuarantees {
   /** Whether a read returns every write that was acknowledged before it began. */
   readonly areReadsRegular: boolean;
-  /** Whether replicas purge tombstones. A hint's target may then no longer have its versions. */
+  /**
+   * Whether replicas purge tombstones. If so, a replica may no longer have the versions that hinted
+   * handoff delivered to it.
+   */
   readonly areTombstonesPurged?: boolean;
 }
 

@@ -173,6 +173,7 @@ export class MemberViewChecker {
     this.#count("accuracy");
     const selfView = this.#selfViews.get(up.node);
     if (selfView === undefined) return;
+    // `boot` identifies the member's process, and changes with every restart.
     const isSame =
       view.incarnation === selfView.incarnation &&
       view.boot === selfView.boot &&
@@ -189,6 +190,7 @@ export class MemberViewChecker {
     this.#checkBound("convergence", pair, this.#bounds.convergeMs, "has outdated state");
   }
 
+  /** Checks that isolating one member does not make the other members see each other as dead. */
   #checkBystander({ observer, node }: Pair, view: MemberView): void {
     const { isolation } = this.#plan.shape;
     const { nowMs } = this.#truth;

@@ -8,7 +8,10 @@ import type { Counts } from "../outcome.ts";
 import type { ScenarioMetrics } from "../scenario.ts";
 import { divideOrZero } from "./claims.ts";
 
-/** The number of requests sent, and of those that succeeded. The names appear in JSON output. */
+/**
+ * The number of requests sent (`asked`), and the number that succeeded (`answered`). The names
+ * appear in JSON output.
+ */
 export interface RequestCounts {
   readonly asked: number;
   readonly answered: number;
@@ -50,7 +53,10 @@ interface LinearizabilityCounts {
   readonly notLinearizable: number;
   /** The number of keys for which the search gave up. */
   readonly unknown: number;
-  /** Keys not checked because they had siblings, unlike a register. The name is a JSON field. */
+  /**
+   * The number of keys that were not checked, because a read returned siblings and a register has
+   * only one value. The name appears in JSON output.
+   */
   readonly notJudged: number;
 }
 
@@ -160,6 +166,7 @@ export function countHints(events: NodeEvents) {
 export function countRepair(events: NodeEvents, fromMs: number, toMs: number) {
   let [keys, dataBytes, treeBytes] = [0, 0, 0];
   for (const { event } of events) {
+    // An exchange is an anti-entropy round; a pull copies a partition from another node.
     if (event.kind !== "exchange" && event.kind !== "pull") continue;
     if (event.atMs < fromMs || event.atMs >= toMs) continue;
     keys += event.keysFetched + event.keysPushed;

@@ -205,6 +205,7 @@ export function checkMultiKeyReads(
     const message = `the response to ${operationName} at history line ${call + 1} ${problem}`;
     violations.push({ message, key: operation.key, events: [call + 1] });
   }
+  // "many" is the name of the checker for multi-key reads.
   return { checker: "many", operations, violations, undecided: [] };
 }
 

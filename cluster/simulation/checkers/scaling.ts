@@ -31,12 +31,17 @@ export interface LoadSample {
   readonly hasRestart: boolean;
 }
 
-/** An ownership plan, with the time at which the first node adopted it. */
+/**
+ * An ownership plan (a versioned assignment of keys to nodes), with the time at which the first
+ * node adopted it.
+ */
 export interface ObservedPlan {
   readonly atMs: number;
+  /** The version number of the plan. */
   readonly epoch: number;
+  /** The phase of a ring change: "transfer" begins a change, and "stable" ends it. */
   readonly step: OwnershipStep;
-  /** The ring for reads. */
+  /** The ring that serves reads. */
   readonly ring: Ring;
 }
 
@@ -220,12 +225,14 @@ export function countScalingEvents(
     additions: changes.filter(({ by: delta }) => delta > 0).length,
     removals: changes.filter(({ by: delta }) => delta < 0).length,
     flaps: reversals.length,
+    // The fraction of samples in which the ring was too small for the load.
     overShare: divideOrZero(
       samples.filter((it) => it.need > it.nodes * (1 + tolerance)).length,
       samples.length,
     ),
     movedShare: sumChanges("movedShare"),
     idealShare: sumChanges("idealShare"),
+    // The data that nodes copied when they took over partitions.
     keysTaken: transferred.keys,
     bytesTaken: transferred.bytes,
   };

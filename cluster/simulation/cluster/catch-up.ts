@@ -46,7 +46,10 @@ interface ExpectedVersions {
 
 export class CatchUp {
   readonly nodeReturn: NodeReturn;
-  /** The number of (key, replica) pairs that were missing versions at the first poll. */
+  /**
+   * The number of (key, replica) pairs that were missing versions at the first poll after the
+   * return.
+   */
   lacking = 0;
   /** The time until all hints were delivered; undefined while some are pending. */
   hintsMs: number | undefined;
@@ -118,6 +121,7 @@ export class CatchUp {
 
   async #readVersions(id: NodeId, key: Uint8Array): Promise<DvvSet | undefined> {
     const node = this.#deps.getNode(id);
+    // `held` reads the key's versions from the node's own store.
     const bytes = await node?.held(this.#deps.keyspace.name, key);
     return bytes === undefined ? undefined : this.#policy.decode(bytes);
   }

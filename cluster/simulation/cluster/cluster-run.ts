@@ -1,4 +1,6 @@
 // Runs a simulated cluster once: real nodes on real engines, clients, faults, and a final audit.
+// The plan is the configuration, faults and operations drawn from a seed. `planted` names a
+// deliberate bug to enable, if any.
 //
 // Steps:
 //  1. Nodes and client sessions start. Faults are injected until `chaosMs`, and sessions keep
@@ -43,6 +45,7 @@ import {
 const DEFAULT_SETTLE_MS = 8000;
 /** The first part of that time, in which clients may still issue delayed operations. */
 export const CLIENT_GRACE_MS = 2500;
+/** The additional time that the audit may take before the simulation is cut off. */
 const QUIET_MS = 20_000;
 const IDLE_POLL_MS = 100;
 const AUDIT_ROUNDS_MAX = 10;
@@ -53,9 +56,9 @@ export interface ClusterRun {
   readonly world: World;
   /** The initial ring. */
   readonly ring: Ring;
-  /** All rings used for reads, in the order of their epochs. */
+  /** All rings that served reads during the run, oldest first. */
   readonly rings: readonly Ring[];
-  /** The final ring for reads. */
+  /** The ring that serves reads at the end of the run. */
   readonly endRing: Ring;
   /** The data that nodes copied when they took over partitions. */
   readonly transferred: { readonly keys: number; readonly bytes: number };
@@ -70,7 +73,9 @@ export interface ClusterRun {
   readonly final: ReadonlyMap<string, readonly HeldState[]>;
   /** The keys that the auditor could not read at ALL. */
   readonly unread: readonly string[];
-  /** The catch-up measurement for each entry in the plan's `returns`. */
+  /**
+   * The catch-up measurement for each group of nodes that returns from an outage (`plan.returns`).
+   */
   readonly catchUps: readonly CatchUp[];
   /** The time at which the audit began. */
   readonly auditMs: number;

@@ -37,8 +37,12 @@ export interface RunVerdict {
 
 interface ScenarioBase<Plan extends ClusterPlan>
   extends Omit<Scenario, "draw" | "envelope" | "run"> {
-  /** The durability is added automatically (STORE_DURABILITY). */
+  /**
+   * The fault limits within which the scenario's guarantees hold. The durability is added
+   * automatically (STORE_DURABILITY).
+   */
   readonly envelope: Omit<Envelope, "durability">;
+  /** Generates a random plan: the configuration, faults and operations of one run. */
   readonly draw: (random: RandomStream, virtualMs: number) => Plan;
 }
 
@@ -72,6 +76,7 @@ export function createClusterScenario<
       const plan = draw(random, virtualMs);
       return { ...plan, faults: dropFullDisksAtStartup(plan.faults) };
     },
+    // `planted` is the name of a deliberate bug to enable, if any.
     run: async (plan, random, planted) => {
       const typedPlan = plan as Plan;
       const bug = planted && (bugAliases[planted] ?? planted);
@@ -117,6 +122,7 @@ export function createComparisonScenario<Plan extends ClusterPlan, Name extends 
   return {
     ...parts,
     envelope: { durability: STORE_DURABILITY, ...envelope },
+    // `planted` is the name of a deliberate bug to enable, if any.
     run: async (plan, random, planted) => {
       const typedPlan = plan as Plan;
       const ring = planClusterRing(typedPlan.shape, random.split("ring"));
@@ -150,6 +156,7 @@ function mergeRuns(runs: readonly SettingRun[]): SeedOutcome {
   const timeline: TimelineEvent[] = [];
   const runVerdicts: Verdict[] = [];
   const faultsByKind: Record<string, number> = {};
+  // How often each labelled code path was reached.
   const marks: Record<string, number> = {};
   let [virtualMs, events, operations, processes] = [0, 0, 0, 0];
   for (const { name, outcome } of runs) {

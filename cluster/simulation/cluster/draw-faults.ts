@@ -17,6 +17,10 @@ import { drawFaults } from "../world/nemesis.ts";
 import type { SimulatedCluster } from "./plan.ts";
 import { countAcknowledgedCopies } from "./quorums.ts";
 
+/**
+ * Kinds are repeated by weight. "flaky" loses, duplicates and reorders messages, "noise" sends
+ * garbage datagrams, and "blackout" cuts the power of all nodes.
+ */
 const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "partition", "one-way", "clog", "slow-node", "slow-disk"] as const),
   ...(["full-disk", "noise", "kill", "kill-in-write", "power-loss", "blackout"] as const),
@@ -29,6 +33,7 @@ const RING_NODES_MIN = 5;
 /** Less than half of the clock skew that replicas accept. */
 const CLOCK_SKEW_MAX_MS = 4000;
 
+/** @param holderSets the sets of nodes that replicate the same keys */
 export function drawClusterFaults(
   random: RandomStream,
   shape: SimulatedCluster,
@@ -42,6 +47,7 @@ export function drawClusterFaults(
     nodes,
     chaosMs,
     kinds: kinds.filter((kind) => survives(shape.keyspace.durability, kind)),
+    // The maximum number of nodes that are down at once, and the mean time between faults.
     deadMax: 1 + clusterRandom.nextBelow(nodes.length),
     everyMs: 300 + clusterRandom.nextBelow(1500),
   });

@@ -18,6 +18,7 @@ interface OperationMix {
   readonly hotPercent: number;
   readonly readPercent: number;
   readonly deletePercent: number;
+  /** The percentage of puts that omit the causal context. */
   readonly blindPercent: number;
   readonly multiGetPercent: number;
   readonly scanPercent: number;

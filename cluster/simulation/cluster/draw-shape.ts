@@ -19,13 +19,17 @@ import {
 import { planClusterRing, type SessionRequestSettings, type SimulatedCluster } from "./plan.ts";
 
 const REPLICAS_MAX = 5;
-/** Durability levels, repeated by weight. draw-faults.ts omits faults that one cannot survive. */
+/**
+ * Durability levels, repeated by weight. draw-faults.ts omits the faults that would lose
+ * acknowledged writes at the chosen level.
+ */
 const DURABILITIES: readonly Durability[] = [
   ...new Array<Durability>(8).fill("group"),
   ...(["sync", "sync", "os", "os", "memory"] as const),
 ];
 /**
- * A low limit for policies that may keep overwritten siblings, since every message carries them.
+ * A low limit on siblings for the conflict policies that may keep overwritten values as siblings
+ * (sibling explosion), since every message carries all siblings.
  */
 const EXPLODING_SIBLINGS_MAX = 20;
 /** The maximum hops of a request: to a remote coordinator, to the first replica, to the others. */
@@ -38,6 +42,7 @@ export function drawShape(random: RandomStream, nodes: SeedPlan["nodes"]): Simul
   const limitsRandom = random.split("limits");
   const wan = drawDistances(random.split("wan"), replicas);
   const roundTripMs = computeRoundTripMaxMs(wan ?? {});
+  // An oracle that knows which nodes are up may replace the SWIM failure detector.
   const usesOracle = random.split("membership").nextBelow(4) > 0;
   const shape: SimulatedCluster = {
     ringNodes,
@@ -51,6 +56,7 @@ export function drawShape(random: RandomStream, nodes: SeedPlan["nodes"]): Simul
     attemptTimeoutMs: 200 + limitsRandom.nextBelow(600) + HOPS_MAX * roundTripMs,
     valueBytes: pick(limitsRandom, [0, 20, 100, 1000]),
     requestsMax: pick(limitsRandom, [12, 30, 1000]),
+    // A pending node receives writes for keys that it does not own, as during a ring change.
     ...(limitsRandom.nextBelow(4) === 0 ? { pendingNode: pick(limitsRandom, ringNodes).id } : {}),
     ...(wan === undefined ? {} : { wan }),
     ...(usesOracle ? {} : { membership: createFastSwimProfile(roundTripMs) }),
@@ -137,6 +143,7 @@ function drawCount(random: RandomStream, count: number, n: number): Consistency 
 
 function drawMode(random: RandomStream): ReadMode {
   return {
+    // A read goes to all replicas, or only to the R replicas that it needs.
     fanOut: pick(random, ["all", "all", "r"]),
     digests: random.nextBelow(3) > 0,
     repair: pick(random, ["background", "blocking", "blocking", "off"]),
@@ -155,6 +162,7 @@ function drawAntiEntropy(
 ): Pick<SimulatedCluster, "antiEntropy" | "maintenanceBytesPerSecond"> {
   if (random.nextBelow(3) > 0) return {};
   const intervalMs = 1000 + random.nextBelow(4000);
+  // How long a difference between replicas must persist before it is repaired.
   const confirmMs = 50 + random.nextBelow(1000);
   const maintenanceBytesPerSecond = pick(random, [2e4 + 100 * valueBytes, 1e7]);
   return { antiEntropy: { intervalMs, confirmMs }, maintenanceBytesPerSecond };

@@ -33,7 +33,10 @@ export interface HintCheckContext {
   readonly findOwners: (hint: Hint) => readonly NodeId[];
 }
 
-/** The versions that the node held when it last stored a hint; no `set` if none was durable. */
+/**
+ * The versions that the node held when it last stored a hint. `set` is their encoding, and is
+ * absent if no version was durable.
+ */
 interface HintedVersions {
   set?: Uint8Array;
 }
@@ -45,6 +48,7 @@ export interface EndedHint {
   /** The time at which the hint was first stored. */
   readonly sinceMs: number;
   readonly endMs: number;
+  /** The versions that the node held when it last stored the hint. */
   readonly known: HintedVersions | undefined;
 }
 
@@ -105,6 +109,7 @@ export class HintLedger implements HintObserver {
     if (!this.#open.has(hintId)) this.#add(hintId, hint);
   }
 
+  /** Called when the node has stored a hint. */
   kept(hint: Hint): void {
     const hintId = formatHintId(hint);
     if (this.#open.has(hintId)) this.#storedAgain++;
@@ -118,7 +123,7 @@ export class HintLedger implements HintObserver {
     });
   }
 
-  /** A hint may be removed before it is durable. */
+  /** Called when the node has removed a hint, which may happen before the hint is durable. */
   removed(hint: Hint, end: HintOutcome): void {
     const hintId = formatHintId(hint);
     this.#missing.delete(hintId);

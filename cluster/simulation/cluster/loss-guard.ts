@@ -24,8 +24,8 @@ export class LossGuard {
   readonly #incomplete: Set<NodeId>;
 
   /**
-   * @param holders the replicas of each set of keys; all count as incomplete until they have
-   *        started
+   * @param holders the sets of nodes that replicate the same keys; every node counts as incomplete
+   *        until it has started
    * @param copies the minimum number of copies of an acknowledged write
    */
   constructor(holders: readonly (readonly NodeId[])[], copies: number) {

@@ -1,5 +1,6 @@
 // The machines of a simulated cluster, each running a real ClusterNode. This module also records
-// the data about their runs that the checkers need.
+// the data about their runs that the checkers need. `planted` names a deliberate bug to enable, if
+// any.
 
 import assert from "node:assert";
 import { EngineError } from "../../../engines/errors.ts";
@@ -24,6 +25,7 @@ import { OracleLiveness } from "./oracle.ts";
 import { type ClusterPlan, createDistanceLookup } from "./plan.ts";
 import { decodePaddedValue } from "./session.ts";
 
+/** The state of the replicas before the final audit reads and repairs every key. */
 export interface BeforeAudit {
   /** The versions of each key on each replica. */
   readonly held: ReadonlyMap<string, readonly HeldState[]>;
@@ -49,7 +51,7 @@ export class ClusterMachines {
   readonly nodes = new Map<NodeId, ClusterNode>();
   readonly hints = new Map<NodeId, HintLedger>();
   readonly transferred = { keys: 0, bytes: 0 };
-  /** The ring of each epoch. */
+  /** The ring that served reads in each epoch (version) of the key ownership. */
   readonly rings = new Map<number, Ring>();
   readonly #guard: LossGuard | undefined;
   readonly #plan: ClusterPlan;
@@ -76,10 +78,12 @@ export class ClusterMachines {
     this.#modules = modules;
     const { faults } = plan;
     const ids = plan.nodes.map(({ id }) => id);
+    // `held` reads a key's versions from the node's own store.
     const readVersions: VersionReader = (node, { keyspace, key }, isDurable) =>
       this.nodes.get(node)!.held(keyspace, key, isDurable).catch(ignoreDamagedStore);
     for (const id of ids)
       this.hints.set(id, new HintLedger(id, readVersions, () => this.world.nowMs));
+    // `copies` is the minimum number of replicas that have an acknowledged write on disk.
     const { copies, shape } = plan;
     const guard =
       copies === undefined
@@ -128,6 +132,7 @@ export class ClusterMachines {
       ...(antiEntropy === undefined
         ? {}
         : { antiEntropy: { longestWriteMs: shape.timeoutMs, ...antiEntropy } }),
+      // The bandwidth for background repair and transfers.
       ...(maintenanceBytesPerSecond === undefined
         ? {}
         : { upkeepBytesPerSecond: maintenanceBytesPerSecond }),
@@ -136,11 +141,13 @@ export class ClusterMachines {
       onEvent: (event) => {
         this.#extension?.onEvent(nodeId, event);
         this.world.nodeEvents.push({ node: nodeId, event });
+        // The node has switched to a new assignment of keys to nodes.
         if (event.kind === "plan")
           this.rings.set(event.epoch, getActiveRings(node.ownership).reads);
         this.#guard?.onEvent(nodeId, event);
         if (event.kind === "rebuild" && event.phase === "begin") this.#rebuilding.add(nodeId);
         if (event.kind === "rebuild" && event.phase === "done") this.#rebuilding.delete(nodeId);
+        // A pull copies a partition from another node.
         if (event.kind !== "pull") return;
         this.transferred.keys += event.keysFetched;
         this.transferred.bytes += event.dataBytes;

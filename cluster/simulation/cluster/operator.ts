@@ -23,7 +23,7 @@ export class Operator {
   readonly #nodes: ReadonlyMap<NodeId, ClusterNode>;
   readonly #shape: SimulatedCluster;
   readonly #random: RandomStream;
-  /** The epoch of the last completed change; 0 before the first. */
+  /** The epoch (ring version) of the last completed change; 0 before the first. */
   #endEpoch = 0;
 
   constructor(
@@ -56,10 +56,12 @@ export class Operator {
       // A node that has missed the last change may still be on an older ring with the same nodes.
       if (node !== undefined && node.epoch >= this.#endEpoch && isDone(node, targetNodes)) {
         this.#endEpoch = node.epoch;
+        // Counts completed ring changes, for coverage.
         this.#world.probes.mark("a change of the ring came to its end");
         return;
       }
       if (node !== undefined) {
+        // The nodes to declare permanently lost, so that the change does not wait for them.
         const gone = (change.gone ?? []).filter((id) => !this.#world.machines.get(id)!.isRunning);
         const isAccepted = await this.#awaitWithTimeout(
           node.changeRing({ ...buildChangeRequest(node, targetNodes), gone }),
@@ -79,6 +81,7 @@ export class Operator {
       const node = this.#pickNode();
       if (node !== undefined && node.ownership.step !== "transfer") return false;
       if (node !== undefined && (await this.#awaitWithTimeout(node.abandonChange()))) {
+        // Counts aborted ring changes, for coverage.
         this.#world.probes.mark("a change of the ring was given up");
         return true;
       }

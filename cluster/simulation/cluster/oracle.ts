@@ -48,6 +48,7 @@ export class OracleLiveness implements Liveness {
     const inbound = network.link(node, nodeId);
     const isCut =
       outbound.partitions + outbound.oneWayCuts + inbound.partitions + inbound.oneWayCuts > 0;
+    // The buggify point injects a false positive: a live node is reported as down.
     const isUp = isRunning && !isCut && !probes.buggify("a node is taken for dead");
     if (isUp === !this.#down.has(node)) return;
     if (isUp) this.#down.delete(node);

@@ -50,7 +50,10 @@ export interface SimulatedCluster {
   readonly wan?: Distances;
   /** Settings of the failure detector. Default: an oracle replaces it (oracle.ts). */
   readonly membership?: Partial<SwimSettings>;
-  /** A node of the ring that is treated as a pending replica of all keys that it does not own. */
+  /**
+   * A node of the ring that also receives the writes of all keys that it does not own, like a
+   * pending replica during a ring change.
+   */
   readonly pendingNode?: NodeId;
   /** The ring, if it is known before the run. It must have these nodes, and fit the keyspace. */
   readonly ring?: Ring;
@@ -62,13 +65,14 @@ export interface PlannedRingChange {
   readonly members: readonly NodeId[];
   /** Nodes that are dead by then, so that the change does not wait for them. */
   readonly gone?: readonly NodeId[];
-  /** Capacities that differ from those of the shape. */
+  /** Node capacities that differ from those in `SimulatedCluster.ringNodes`. */
   readonly capacities?: Readonly<Record<NodeId, number>>;
   /** If possible, the change is aborted this long after it was accepted. */
   readonly abortAfterMs?: number;
 }
 
 export interface ClusterPlan extends SeedPlan {
+  /** The configuration of the cluster. */
   readonly shape: SimulatedCluster;
   /** Sorted by time; each change waits until the previous one has finished. */
   readonly ringChanges?: readonly PlannedRingChange[];
@@ -77,7 +81,10 @@ export interface ClusterPlan extends SeedPlan {
    * skipped if it would leave that many replicas of a key incomplete at once (loss-guard.ts).
    */
   readonly copies?: number;
-  /** The minimum time between the end of the faults and the audit. Default: 8000. */
+  /**
+   * The minimum time between the end of the faults and the final audit, which reads and repairs
+   * every key. Default: 8000.
+   */
   readonly settleMs?: number;
   /** The nodes that return from an outage, for which the catch-up time is measured. */
   readonly returns?: readonly NodeReturn[];

@@ -28,9 +28,7 @@ type Details = Pick<HistoryEvent, "value" | "siblings" | "ctxIn" | "ctxOut" | "e
 /** Details of a response that are not in the history. */
 export interface SessionResponse {
   readonly operation: PlannedOperation;
-  /**
-   * The zero-based indexes of the invocation (`call`) and its completion (`end`) in the history.
-   */
+  /** The zero-based history indexes of the invocation (`call`) and of its completion. */
   readonly call: number;
   readonly recordCompletion: number;
   readonly answeredBy: AnsweredBy;
@@ -141,6 +139,7 @@ export class ClientSession {
     } catch (error) {
       if (!(error instanceof ClusterError)) throw error;
       const isRead = operation.f === "get";
+      // The fate "not-done" means that the write certainly did not take effect.
       const type = isRead || error.fate === "not-done" ? "fail" : "info";
       this.#record(type, operation, { ...invocation, error: error.code }, this.#process);
       if (type === "info") this.#process = this.#options.nextProcess();
@@ -184,6 +183,7 @@ export class ClientSession {
     const pause = (ms: number): Promise<void> => this.sleepUntil(this.#options.world.nowMs + ms);
     const requestOptions = { consistency, mode };
     let isOk = true;
+    // The error recorded for keys that no page covered.
     let code = "beyond the last page";
     try {
       for await (const page of readPages(

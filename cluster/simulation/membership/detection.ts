@@ -34,7 +34,10 @@ interface DetectionMeasure {
   /** Unanswered probes of live members, and the resulting false deaths, per member per period. */
   readonly falseSuspicions: number;
   readonly falseDeaths: number;
-  /** Means over all stops, in periods; absent if there were no stops. */
+  /**
+   * The time from a stop until the first ping and the first suspicion of the stopped member, in
+   * periods. These are means over all stops, and are absent if there were no stops.
+   */
   readonly firstPing?: number;
   readonly firstSuspicion?: number;
 }
@@ -66,6 +69,7 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
     detector: "swim",
     profile,
     faults: lossPercent === 0 ? [] : [flaky],
+    // No deliberate bug is enabled.
     planted: undefined,
     onEvent: (observer, event) => {
       // Only the accuser's event counts; other members merely relay it.
@@ -73,6 +77,7 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
       stopSequence?.onEvent(event);
     },
   });
+  // The simulation counts how often the code path for an unanswered probe is reached.
   const countUnanswered = (): number => cluster.world.probes.marks()[UNANSWERED_PROBE_LABEL] ?? 0;
   let [before, after] = [0, 0];
   cluster.scheduleAt(SEED_LISTS_AT_MS, () => cluster.seedMemberLists());

@@ -41,10 +41,12 @@ const DEATHS_SPAN_MS = 1000;
 interface GossipSettings {
   readonly random: RandomStream;
   readonly members: number;
+  /** The number of members that crash. */
   readonly deaths: number;
   /** The time from the last crash to the end of the run. */
   readonly afterMs: number;
   readonly detector: NonNullable<MembershipParts["detector"]>;
+  /** The name of the deliberate bug to enable, if any. */
   readonly planted: string | undefined;
 }
 
@@ -56,6 +58,7 @@ export interface GossipMeasurement {
   /** Messages and bytes sent per member per second while idle. */
   readonly idleMessages: number;
   readonly idleBytes: number;
+  /** The time until all members have seen the join, and the metadata change. */
   readonly joinMs: number;
   readonly metaMs: number;
   /** Detection times, as means over all crashes; `allDeadMaxMs` is the maximum. */
@@ -163,7 +166,10 @@ export interface ColdStartMeasurement {
   readonly digest: string;
   readonly events: number;
   readonly virtualMs: number;
-  /** The time until every member listed all others, and until 99 % of those entries existed. */
+  /**
+   * The time until every member listed all others (`allMs`), and until 99 % of those list entries
+   * existed (`mostMs`).
+   */
   readonly allMs: number;
   readonly mostMs: number;
   /** Messages and bytes sent per member until `allMs`. */
@@ -224,6 +230,7 @@ interface GossipClusterOptions {
   readonly profile?: Profile;
   /** Default: none. */
   readonly faults?: readonly SimulatedFault[];
+  /** The name of the deliberate bug to enable, if any. */
   readonly planted: string | undefined;
   readonly onEvent: (observer: NodeId, event: MembershipEvent) => void;
   /** Called when an observer receives the metadata of a node. */
@@ -265,6 +272,7 @@ export class GossipCluster {
           seeds: [this.nodes[0]!],
           profile,
           detector,
+          // The wall clock has no skew.
           aheadMs: 0,
           onEvent: (event) => onEvent(node, event),
           onMeta: (source) => onMeta?.(node, source),

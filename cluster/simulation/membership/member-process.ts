@@ -74,6 +74,7 @@ export class MemberProcess implements Process {
         this.membership.receive(from, datagram);
       } catch (error) {
         if (!(error instanceof ClusterError) || error.code !== "CLUSTER_MESSAGE") throw error;
+        // Counts malformed datagrams that were rejected, for coverage.
         this.#runtime.probes.mark("membership refused noise");
       }
     });

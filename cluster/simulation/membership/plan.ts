@@ -69,6 +69,10 @@ const PAUSES = 4;
 /** At this slowdown, responses take up to half a second, which is less than the probe interval. */
 const SLOWDOWN_FACTOR = 60;
 
+/**
+ * "flaky" loses, duplicates and reorders messages, "ring" is a partition in which each node reaches
+ * only its neighbours, "clog" holds messages back, and "noise" sends garbage datagrams.
+ */
 const KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "ring", "one-way", "clog", "slow-node", "noise"] as const),
   ...(["kill", "kill-in-write", "power-loss", "disk-loss", "clock-jump"] as const),
@@ -94,6 +98,7 @@ export function drawMemberPlan(random: RandomStream, chaosMs: number): MemberPla
     nodes: members,
     chaosMs: chaosMs / TIME_SCALE,
     kinds: KINDS,
+    // The maximum number of members that are down at once, and the mean time between faults.
     deadMax: count - 1,
     everyMs: 300 + shape.nextBelow(2000),
   });
@@ -198,6 +203,7 @@ const WORST_HEALTH_INTERVALS = 28;
 const RECONNECTS_PER_INTERVAL = 3;
 /** The number of intervals at which phi reaches its threshold of 8, in the exponential model. */
 const PHI_INTERVALS = 8 * Math.LN10;
+/** The longest heartbeat interval that the phi detector records, in probe intervals. */
 const PHI_LONGEST_INTERVALS = 2;
 /** The number of intervals in which heartbeats and other updates reach all members. */
 const GOSSIP_INTERVALS = 5;

@@ -6,7 +6,7 @@
 //     kept.
 //  2. After the last node has returned, there are no requests. The time until all replicas have
 //     caught up is measured (catch-up.ts).
-//  3. From then on, every comparison must find equal replicas.
+//  3. From then on, every anti-entropy comparison must find equal replicas.
 
 import type { Verdict } from "../../checking/history.ts";
 import { checkLostWrites } from "../../checking/lost-writes.ts";
@@ -35,6 +35,7 @@ const PARTITION_FAULTS = 3;
 /** Hints for a node that is down expire after this time. */
 const HINT_WINDOW_MS = 500;
 const INTERVAL_MS = 3000;
+/** How long a difference between replicas must persist before it is repaired. */
 const CONFIRM_MS = 200;
 /** A returning node is compared immediately, and a failed comparison is retried. */
 const CONVERGED_MAX_MS = 2 * INTERVAL_MS;
@@ -113,9 +114,11 @@ function collectCounts({ catchUps, world, auditMs }: ClusterRun) {
   const quietMs = convergedAtMs + INTERVAL_MS;
   return {
     runs: 1,
+    // The (key, replica) pairs that were missing versions when the last node returned.
     lackingCopies: lacking,
     convergedMs: buildTimeCounts([doneMs]),
     hints: countHints(world.nodeEvents),
+    // Repair traffic during the faults, while the replicas converge, and after convergence.
     during: countRepair(world.nodeEvents, 0, nodeReturn.atMs),
     repair: countRepair(world.nodeEvents, nodeReturn.atMs, quietMs),
     after: countRepair(world.nodeEvents, quietMs, auditMs),
@@ -126,7 +129,9 @@ export const antiEntropy = createClusterScenario({
   name: "anti-entropy",
   description: "replicas that missed writes converge without read repair or hints",
   bugs: [{ name: "entropy-omits-deletes", description: "deletes are not compared" }],
+  // The coverage label of an anti-entropy comparison that found and repaired a difference.
   marks: ["a comparison repaired replicas"],
+  // The fault limits within which the guarantees hold.
   envelope: { diskLosses: 0, membershipChanges: 0 },
   draw,
   check: (run) => {

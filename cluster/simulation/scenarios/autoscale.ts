@@ -86,6 +86,7 @@ function draw(random: RandomStream, virtualMs: number): DayPlan {
       nodes: machines.slice(0, NODES_MAX).map(({ id }) => id),
       chaosMs: virtualMs,
       kinds: KINDS,
+      // The maximum number of nodes that are down at once, and the mean time between faults.
       deadMax: 1,
       everyMs: virtualMs / FAULTS,
     }),
@@ -100,6 +101,7 @@ function draw(random: RandomStream, virtualMs: number): DayPlan {
       intervalMs: virtualMs / 240,
       smoothingMs: virtualMs / 40,
       coolDownMs: virtualMs / 12,
+      // A started machine that is not in the ring after this time is stopped.
       graceMs: virtualMs / 12,
     },
   };
@@ -121,6 +123,7 @@ function drawShape(random: RandomStream, ringNodes: readonly RingNode[]): Simula
     },
     timeoutMs: 3000,
     attemptTimeoutMs: 300,
+    // A difference between replicas is repaired once it has persisted for `confirmMs`.
     antiEntropy: { intervalMs: 4000, confirmMs: 200 },
   };
 }
@@ -209,12 +212,13 @@ interface PoolOptions {
 /** Starts and stops machines for the autoscaler, and records changes of the ring. */
 class MachinePool implements ClusterExtension {
   readonly standBy: readonly NodeId[];
+  /** The options that every node gets. */
   readonly parts: Partial<NodeParts>;
   readonly plans: ObservedPlan[];
   readonly samples: LoadSample[] = [];
   /** Epochs for which nodes had different rings. */
   readonly conflictingEpochs = new Set<number>();
-  readonly #parts: PoolOptions;
+  readonly #options: PoolOptions;
   readonly #unused: RingNode[];
   readonly #ownershipByEpoch = new Map<number, string>();
   /** For each machine, the process at the last sample and its request count at that time. */
@@ -222,9 +226,9 @@ class MachinePool implements ClusterExtension {
   #world: World | undefined;
   #nodes: ReadonlyMap<NodeId, ClusterNode> = new Map();
 
-  constructor(parts: PoolOptions) {
-    this.#parts = parts;
-    const { ring, pool, settings } = parts;
+  constructor(options: PoolOptions) {
+    this.#options = options;
+    const { ring, pool, settings } = options;
     this.#unused = [...pool];
     this.standBy = pool.map(({ id }) => id);
     this.plans = [{ atMs: 0, epoch: ring.epoch, step: "stable", ring }];
@@ -242,6 +246,7 @@ class MachinePool implements ClusterExtension {
   }
 
   onEvent(node: NodeId, event: NodeEvent): void {
+    // A plan is an assignment of keys to nodes, and its epoch is its version number.
     if (event.kind !== "plan") return;
     const { ownership } = this.#nodes.get(node)!;
     const { epoch, step } = ownership;
@@ -260,8 +265,9 @@ class MachinePool implements ClusterExtension {
     });
   }
 
+  /** Starts machines for the autoscaler, whose request lists the racks that need a new node. */
   #start(count: number, { racks }: Wish): readonly RingNode[] {
-    const { random } = this.#parts;
+    const { random } = this.#options;
     const { scheduler, machines } = this.#world!;
     const started = this.#unused.splice(0, Math.min(count, racks.length));
     if (started.length === 0) throw new Error("the machine pool is exhausted");
@@ -274,7 +280,7 @@ class MachinePool implements ClusterExtension {
 
   #scheduleSample(): void {
     const world = this.#world!;
-    world.scheduler.schedule(this.#parts.sampleMs * 1000, () => {
+    world.scheduler.schedule(this.#options.sampleMs * 1000, () => {
       let requests = 0;
       let hasRestart = false;
       for (const [id, node] of this.#nodes) {
@@ -309,6 +315,7 @@ export const autoscale = createClusterScenario({
   ],
   // The coverage label of a node that has received all keys of its new partitions.
   marks: ["a node has all that it takes over"],
+  // The fault limits within which the guarantees hold.
   envelope: { machinesDownAtOnce: 1, diskLosses: 0 },
   draw,
   createExtension: ({ shape, settings, pool }, random) => {
