@@ -127,8 +127,8 @@ function createServerCredentials(identity: Identity | undefined): ServerCredenti
 
 async function connectToStore({ store, part }: StoreDestination & Pick<AgentLoad, "part">) {
   const { kind, url } = await parseStoreAddress(store.address);
-  const { isLoaded = false, ...shared } = store;
-  const connectOptions = { ...shared, clients: part.clients.count };
+  const { isLoaded = false, ...storeOptions } = store;
+  const connectOptions = { ...storeOptions, clients: part.clients.count };
   const connected = await kind.connect(url, connectOptions);
   return createServedModule(kind.name, connected, connectOptions, {
     clients: connected.clients,

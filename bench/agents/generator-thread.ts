@@ -57,6 +57,7 @@ port.on("message", async (task: GeneratorTask | "release" | "end") => {
 });
 
 interface Attached {
+  /** Identifies the open engine instance, so that a reopened engine is attached again. */
   readonly number: number;
   readonly engine: Engine;
   readonly runner: PartRunner;

@@ -80,7 +80,7 @@ export function createTakeOption({ unclaimed, claimSize }: RunControl): {
   return { take: () => Math.max(0, Math.min(claimSize, Number(Atomics.sub(unclaimed, 0, claim)))) };
 }
 
-const Slot = { gate: 0, warm: 1, measure: 2, stop: 3 } as const;
+const Slot = { beginBarrier: 0, warmedUpCount: 1, measureBarrier: 2, stop: 3 } as const;
 
 function openBarrier(flags: Int32Array, slot: number): void {
   Atomics.store(flags, slot, 1);
@@ -93,13 +93,14 @@ async function waitAtBarrier(flags: Int32Array, slot: number): Promise<void> {
 
 /** Resolves when all threads are ready to begin. */
 export function waitForBegin({ flags }: RunControl): Promise<void> {
-  return waitAtBarrier(flags, Slot.gate);
+  return waitAtBarrier(flags, Slot.beginBarrier);
 }
 
 /** Call after the warm-up. Resolves when all threads have finished their warm-up. */
 export async function waitForWarmup({ flags, finished }: RunControl): Promise<void> {
-  if (Atomics.add(flags, Slot.warm, 1) + 1 === finished.length) openBarrier(flags, Slot.measure);
-  else await waitAtBarrier(flags, Slot.measure);
+  if (Atomics.add(flags, Slot.warmedUpCount, 1) + 1 === finished.length)
+    openBarrier(flags, Slot.measureBarrier);
+  else await waitAtBarrier(flags, Slot.measureBarrier);
 }
 
 export function isStopped({ flags }: RunControl): boolean {
@@ -108,7 +109,7 @@ export function isStopped({ flags }: RunControl): boolean {
 
 /** Sets the stop flag and opens all barriers, so that every thread finishes soon. */
 function stopAll({ flags }: RunControl): void {
-  for (const slot of [Slot.stop, Slot.gate, Slot.measure]) openBarrier(flags, slot);
+  for (const slot of [Slot.stop, Slot.beginBarrier, Slot.measureBarrier]) openBarrier(flags, slot);
 }
 
 export type GeneratorResponse =
@@ -134,7 +135,7 @@ export class GeneratorThreads {
   /** Resolves when all threads have detached from their engine. */
   async release(): Promise<void> {
     await Promise.all(
-      this.#threads.map(async ({ worker, gone: exited }) => {
+      this.#threads.map(async ({ worker, exited }) => {
         worker.postMessage("release");
         await Promise.race([once(worker, "message"), exited]);
       }),
@@ -144,7 +145,7 @@ export class GeneratorThreads {
   /** Resolves when all threads have detached from their engine and exited. */
   async end(): Promise<void> {
     for (const { worker } of this.#threads) worker.postMessage("end");
-    await Promise.all(this.#threads.splice(0).map(({ gone: exited }) => exited));
+    await Promise.all(this.#threads.splice(0).map(({ exited }) => exited));
   }
 }
 
@@ -185,7 +186,7 @@ export class Generators {
     try {
       this.#runner.prepare(own!);
       await Promise.race([Promise.all(threads.map(({ ready }) => ready)), results]);
-      openBarrier(control.flags, Slot.gate);
+      openBarrier(control.flags, Slot.beginBarrier);
       const first = await this.#runner.run(own!, {
         engine,
         clock,
@@ -239,7 +240,7 @@ export class Generators {
 interface Thread {
   readonly worker: Worker;
   /** Resolves when the thread has exited. */
-  readonly gone: Promise<unknown>;
+  readonly exited: Promise<unknown>;
 }
 
 function newThread(): Thread {
@@ -249,7 +250,7 @@ function newThread(): Thread {
     trackUnmanagedFds: false,
   });
   const exited = new Promise((resolve) => worker.once("exit", resolve));
-  return { worker, gone: exited };
+  return { worker, exited };
 }
 
 /**

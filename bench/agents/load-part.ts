@@ -14,9 +14,11 @@ import type { GeneratorPart } from "./merge-generators.ts";
 
 export interface LoadPart {
   readonly workload: SharedWorkload;
+  /** The index of this part's load generator, and the number of generators. */
   readonly lane: Lane;
   /** This part's range of logical clients, and the total number in the run. */
   readonly clients: { readonly first: number; readonly count: number; readonly all: number };
+  /** The options of the phase. `offer` is the load model: open or closed loop. */
   readonly phase: Pick<
     RunOptions,
     | ("operations" | "warmupOperations" | "latency" | "notFoundFails" | "maxSeconds" | "offer")

@@ -83,6 +83,7 @@ export function mergeGenerators(
     notes: [...new Set(outcomes.flatMap(({ notes }) => notes))],
     ...(costs.length === 0 ? {} : { watched: { ...first.watched, costs: mergeCosts(costs) } }),
     generators: parts.map(summarizeGenerator),
+    // Generators take record numbers round-robin, so the slowest one limits the gap-free prefix.
     contiguousInserts: parts.length * Math.min(...inserts),
   };
 }

@@ -1,4 +1,5 @@
-// The protocol between a runner and an agent: JSON messages on one gRPC stream.
+// The protocol between a runner (the coordinating process) and an agent (a remote load generator):
+// JSON messages on one gRPC stream.
 //
 //  runner   hello   clock ...   prepare          begin          measure         (stop)
 //  agent    hello   clock ...            ready           warm           progress ...    done
@@ -21,6 +22,9 @@ export interface ClusterDestination {
 
 /** An external database that already holds the records. */
 export interface StoreDestination {
+  /**
+   * `space` is the namespace of the benchmark's keys; `read` and `write` are consistency levels.
+   */
   readonly store: Pick<StoreUse, "space" | "read" | "write" | "scans"> & {
     readonly address: string;
     /** Whether the runner has loaded the records, which proves that the store accepts writes. */
@@ -95,6 +99,7 @@ const partSchema = z.strictObject({
       valueBytes: count,
       seed: count,
       clients: count,
+      // Number of data centres.
       centres: count.optional(),
       compressionRatio: z.number().min(0).max(1).optional(),
       properties: z
@@ -106,6 +111,7 @@ const partSchema = z.strictObject({
         .optional(),
     }),
   }),
+  // The index of this load generator, and the number of generators.
   lane: z.strictObject({ index: count, count }),
   clients: z.strictObject({ first: count, count, all: count }),
   phase: z.strictObject({
@@ -114,7 +120,9 @@ const partSchema = z.strictObject({
     latency: z.boolean(),
     notFoundFails: z.boolean(),
     maxSeconds: z.number().optional(),
+    // Whether an open loop busy-waits instead of using timers.
     spin: z.boolean().optional(),
+    // The load model.
     offer: z.looseObject({ kind: z.enum(["closed", "open"]) }),
   }),
 });

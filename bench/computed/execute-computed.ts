@@ -1,4 +1,5 @@
-// Executes a run on target `computed`. Its result row holds named, calculated values (the stored
+// Executes a run on target `computed`, which evaluates a model (key placement, staleness or failure
+// detection) instead of running a store. Its result row holds named, calculated values (the stored
 // field `figures`) instead of measurements.
 
 import { measureDetection } from "../../cluster/simulation/membership/detection.ts";
@@ -35,7 +36,9 @@ async function compute(
     const { latency, n, r, w } = computed;
     const model = getLatencyModel(latency);
     const options = { model, replicas: n, samples: SAMPLES, random, onDrawn: () => {} };
+    // WARS is the latency model of Probabilistically Bounded Staleness (Bailis et al., 2012).
     const wars = new WarsSamples(options);
+    // The probability that a read is stale if it starts immediately after the write completes.
     return { staleAtOnce: wars.selectMisses(r, w).computeProbability(0) };
   }
   return { ...(await measureDetection({ ...computed, random })) };

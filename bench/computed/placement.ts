@@ -55,6 +55,7 @@ function createStrategy({ strategy, nodes, tokens }: PlacementSettings): RingStr
 function createPlainRandomStrategy(tokensPerNode: number): RingStrategy {
   return {
     name: "random-tokens",
+    // Counts the placement rules that are broken when replicas are chosen by walking the ring.
     violations: countWalkViolations,
     place: (_current, nodes, _rules, random) => {
       const ownerByToken = new Map<number, number>();

@@ -1,4 +1,5 @@
-// Parses the output of db_bench: reports on standard output, and progress on standard error.
+// Parses the output of db_bench: reports on standard output, and progress on standard error. The
+// `Native` types hold the values as db_bench printed them.
 
 import type { Interval, Latency } from "../../reports/model/result.ts";
 import type { Progress } from "../measure/progress.ts";
@@ -79,8 +80,8 @@ export interface OutputListener {
  * line of throughput, histograms, and the requested statistics.
  *
  * A benchmark ends at the last line of its statistics ("Interval stall"). Only RocksDB prints
- *     those, so otherwise it ends at the first line of the next benchmark ("DB path") or at the end
- *     of the output.
+ * those, so otherwise it ends at the first line of the next benchmark ("DB path") or at the end of
+ * the output.
  */
 export class DbBenchOutput {
   /** Warnings that precede the first benchmark. */
@@ -280,7 +281,7 @@ export class DbBenchProgress {
   readonly #expected: number;
   readonly #finished: number[];
   readonly #rates: number[];
-  readonly #finishIntervals: Interval[] = [];
+  readonly #intervals: Interval[] = [];
 
   constructor(threads: number, expected: number) {
     this.#threads = threads;
@@ -315,14 +316,14 @@ export class DbBenchProgress {
    */
   finishIntervals(operations: number, seconds: number): Interval[] {
     if (this.#threads > 1) return [];
-    const last = this.#finishIntervals.at(-1);
+    const last = this.#intervals.at(-1);
     const startMs = last === undefined ? 0 : last.startMs + last.durationMs;
-    const left = operations - this.#finishIntervals.reduce((sum, each) => sum + each.operations, 0);
+    const left = operations - this.#intervals.reduce((sum, each) => sum + each.operations, 0);
     if (left > 0 && 1000 * seconds > startMs) this.#add(startMs, 1000 * seconds - startMs, left);
-    return this.#finishIntervals;
+    return this.#intervals;
   }
 
   #add(startMs: number, durationMs: number, operations: number): void {
-    this.#finishIntervals.push({ startMs, durationMs, warmup: false, operations, errors: 0 });
+    this.#intervals.push({ startMs, durationMs, warmup: false, operations, errors: 0 });
   }
 }

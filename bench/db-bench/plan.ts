@@ -73,15 +73,16 @@ export function planDbBench(
   ): void => {
     const last = drafts.at(-1);
     const sharesProcess =
-      last?.own.join(" ") === specificFlags.join(" ") && !(needsEmptyStore && last.usesExisting);
+      last?.specificFlags.join(" ") === specificFlags.join(" ") &&
+      !(needsEmptyStore && last.usesExisting);
     if (sharesProcess) last.benchmarks.push(benchmark);
-    else
-      drafts.push({ own: specificFlags, usesExisting: !needsEmptyStore, benchmarks: [benchmark] });
+    else drafts.push({ specificFlags, usesExisting: !needsEmptyStore, benchmarks: [benchmark] });
   };
   const benchmarks = settings.benchmarks.map(findDbBenchmark);
   for (const [i, benchmark] of benchmarks.entries()) {
     const needsEmptyStore = benchmark.store === "empty";
     if (!needsEmptyStore && !filled) {
+      // An `unsettled` benchmark deliberately starts while compactions are still pending.
       const waitsForCompactions = !benchmark.unsettled;
       const fill = {
         benchmark: undefined,
@@ -97,9 +98,10 @@ export function planDbBench(
     const waitsForCompactions =
       mayLeaveCompactions(benchmark) && benchmarks[i + 1]?.unsettled !== true;
     add({ benchmark, nativeName, threads, waitsForCompactions }, specificFlags, needsEmptyStore);
+    // A fill with a `divisor` above 1 writes only that fraction (1 / divisor) of the keys.
     filled = !needsEmptyStore || benchmark.divisor === 1;
   }
-  return drafts.map(({ own: specificFlags, usesExisting, benchmarks }, i) => ({
+  return drafts.map(({ specificFlags, usesExisting, benchmarks }, i) => ({
     benchmarks,
     flags: [
       `--benchmarks=${benchmarks.flatMap(listNativeBenchmarks).join(",")}`,
@@ -135,7 +137,7 @@ function mayLeaveCompactions({
 
 interface ProcessDraft {
   /** The flags that are specific to these benchmarks, as opposed to the common flags. */
-  readonly own: readonly string[];
+  readonly specificFlags: readonly string[];
   readonly usesExisting: boolean;
   readonly benchmarks: PlannedBenchmark[];
 }

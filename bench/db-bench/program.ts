@@ -1,5 +1,5 @@
-// Finds and runs programs that accept db_bench's flags: db_bench itself, and the programs that the
-// user passes with --rival.
+// Finds and runs programs that accept db_bench's flags: db_bench itself, and "rivals", which are
+// external programs with the same interface that the user passes with --rival.
 
 import { spawn, spawnSync } from "node:child_process";
 import { EngineError } from "../../engines/errors.ts";
@@ -23,7 +23,7 @@ export function findDbBench(): BenchmarkProgram | undefined {
   const { stdout, stderr, error } = spawnSync(DB_BENCH, ["--version"], { encoding: "utf8" });
   if (error !== undefined) return undefined;
   const version = /version (\S+)/.exec(`${stdout}\n${stderr}`)?.[1] ?? "of unknown version";
-  const notes = ["its cache size does not include its 64 MB memtables"];
+  const notes = ["the reported cache size does not include db_bench's 64 MB memtables"];
   return { name: DB_BENCH, version: `RocksDB ${version}`, argv: [DB_BENCH], notes };
 }
 
@@ -60,7 +60,8 @@ export function findRival(command: string): BenchmarkProgram | string {
   if (status === 0 && match !== null) {
     return { name: match[1]!, version: match[2]!.trim(), argv, notes: [] };
   }
-  const advice = 'a rival must print "NAME version VERSION", as db_bench does';
+  const advice =
+    'a program passed with --rival must print "NAME version VERSION", as db_bench does';
   return `printed "${firstLine}" for --version; ${advice}`;
 }
 

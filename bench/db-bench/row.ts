@@ -1,4 +1,4 @@
-// Converts a db_bench report to a result row.
+// Converts a db_bench report to a result row. "Native" refers to db_bench's own names and values.
 
 import type { Durability, EngineStats } from "../../engines/engine.ts";
 import type { Interval, OperationResult, Row } from "../../reports/model/result.ts";
@@ -76,6 +76,7 @@ function isWriting({ kind, shape }: DbBenchmark): boolean {
   return shape !== "compaction" && kind !== read && kind !== scan;
 }
 
+/** Returns the time spent waiting for compactions, and the throughput including that wait. */
 function computeSettledRate(
   { operations, seconds }: NativeReport,
   settlingSeconds: number,
@@ -90,9 +91,9 @@ function computeLatency(report: NativeReport, benchmark: DbBenchmark): Row["late
   return { mean: ns, p50: ns, p95: ns, p99: ns, p999: ns, max: ns };
 }
 
-function getOperationName({ what }: NativeHistogram, benchmark: DbBenchmark): string {
+function getOperationName({ what: nativeName }: NativeHistogram, benchmark: DbBenchmark): string {
   const write = benchmark.store === "empty" ? OperationKind.insert : OperationKind.update;
-  return OPERATION_BY_NATIVE_NAME[what] ?? OPERATION_NAMES[write];
+  return OPERATION_BY_NATIVE_NAME[nativeName] ?? OPERATION_NAMES[write];
 }
 
 /** One result per histogram; without histograms, one for the kind of the benchmark. */

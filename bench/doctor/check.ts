@@ -15,6 +15,7 @@ export type CheckName =
   | "clock"
   | "file system"
   | "disk sync"
+  // Whether write-ahead logs can be written through a memory mapping.
   | "mapped log"
   | "free space"
   | "swap"
@@ -67,7 +68,10 @@ export function isDisqualifying({ name, state }: DoctorCheck): boolean {
   return state === "poor" && !ADVISORY_CHECKS.has(name);
 }
 
-/** The overall verdict, as it appears in the JSON output. The last value means inconclusive. */
+/**
+ * The overall verdict, as it appears in the JSON output. "fit" means suitable for benchmarks, and
+ * "cannot tell" means inconclusive.
+ */
 export type Fitness = "fit" | "unfit" | "cannot tell";
 
 export function evaluateFitness(checks: readonly DoctorCheck[]): Fitness {

@@ -49,7 +49,7 @@ const FREE_MIN_BYTES = 2 * 2 ** 30;
 /** Largest coefficient of variation, for steps of about 10 ms. */
 const NOISE_MAX = 0.05;
 const WORK_COUNT = 150;
-/** Number of steps until the code is compiled and the clock rate has risen. */
+/** Number of warm-up steps, enough for the code to be compiled and the CPU frequency to rise. */
 const WARM_UP_COUNT = 15;
 
 const TIMER_NS = 1e6;

@@ -51,7 +51,7 @@ interface PreparedStore {
   /** The files at the end of the second write cycle. */
   readonly older: Files;
   /** Names of the files that the last write changed, such as the active log. */
-  readonly open: ReadonlySet<string>;
+  readonly activeFiles: ReadonlySet<string>;
   /** The sizes of all files after each write. Index 0 is the empty store. */
   readonly sizes: readonly ReadonlyMap<string, number>[];
 }
@@ -102,6 +102,10 @@ export class FaultCases {
     return new FaultCases(fixture, options, seed, await prepareStore(fixture));
   }
 
+  /**
+   * Returns the number of cases of a fault (`possible`), and either how it is injected (`how`) or
+   * why it cannot be (`notTried`).
+   */
   getScope(fault: string): FaultScope {
     const { clean, killed } = this.#prepared;
     if (Object.hasOwn(DAMAGES, fault)) {
@@ -148,7 +152,7 @@ export class FaultCases {
     const damage = createDamage(fault, Math.floor(n / 2), { files, older, random });
     if (damage === undefined) return undefined;
     // An older version of the active log is a valid log of an earlier state, so it is not damage.
-    if (fault === "older file" && this.#prepared.open.has(damage.file)) return undefined;
+    if (fault === "older file" && this.#prepared.activeFiles.has(damage.file)) return undefined;
     this.#fixture.replaceFiles(damage.files);
     const oldest = isClean ? TOTAL_CYCLE_WRITES : this.#findOldestAllowedWrite(damage);
     const verdict = await this.#openAndCheck((engine) => {
@@ -164,9 +168,10 @@ export class FaultCases {
    * the damage, so the store must report it.
    */
   #findOldestAllowedWrite({ file, from, to }: Damage): number {
-    const { open, sizes } = this.#prepared;
+    const { activeFiles, sizes } = this.#prepared;
     const sizeAfter = (write: number) => sizes[write]!.get(file) ?? 0;
-    if (!open.has(file) || to <= sizeAfter(TOTAL_CYCLE_WRITES - 1)) return TOTAL_CYCLE_WRITES;
+    if (!activeFiles.has(file) || to <= sizeAfter(TOTAL_CYCLE_WRITES - 1))
+      return TOTAL_CYCLE_WRITES;
     return sizes.findLastIndex((_, write) => sizeAfter(write) <= from);
   }
 
@@ -212,7 +217,7 @@ export class FaultCases {
     const { files, lastRequiredWrite, what: description } = this.#recorded.kill(random);
     this.#fixture.replaceFiles(files);
     return this.#checkLeftover(
-      { asked: lastRequiredWrite + 1, acknowledged: lastRequiredWrite, flushed: 0 },
+      { issued: lastRequiredWrite + 1, acknowledged: lastRequiredWrite, flushed: 0 },
       lastRequiredWrite,
       description,
     );
@@ -281,12 +286,12 @@ export class FaultCases {
 
   /** Reopens the store after all faults have been removed, and checks that nothing was lost. */
   async #checkAfterDiskFaults(
-    { possible, open }: FaultyCycleResult,
+    { possible, open: verdictBeforeClose }: FaultyCycleResult,
     description: string,
   ): Promise<FaultCaseResult> {
     const again = await this.#openAndCheck((opened) => checkPossibleValues(opened, possible));
     const isWrongData = ({ outcome }: Verdict) => outcome !== "recovered" && outcome !== "detected";
-    if (isWrongData(open)) return toCaseResult(open, description);
+    if (isWrongData(verdictBeforeClose)) return toCaseResult(verdictBeforeClose, description);
     const after = `${description}, then reopened`;
     if (again.outcome === "detected")
       return toCaseResult({ ...again, outcome: "missingKey" }, after);
@@ -299,17 +304,17 @@ export class FaultCases {
     if ("faultyCycle" in left) return this.#checkAfterDiskFaults(left.faultyCycle, description);
     const { acknowledged } = left;
     // One more write may have been applied without being acknowledged.
-    const progress = { asked: acknowledged + 1, acknowledged, flushed: 0 };
+    const progress = { issued: acknowledged + 1, acknowledged, flushed: 0 };
     return this.#checkLeftover(progress, acknowledged, description);
   }
 
   /** Runs all write cycles, starting from an empty store, until the simulated disk crashes. */
   async #writeAll(isOver: () => boolean): Promise<WriteProgress> {
-    const progress = { asked: 0, acknowledged: 0, flushed: 0 };
+    const progress = { issued: 0, acknowledged: 0, flushed: 0 };
     try {
       await runWriteCycles(this.#fixture, {
         onIssued: (n) => {
-          progress.asked = n;
+          progress.issued = n;
         },
         onAcknowledged: async (n, engine) => {
           progress.acknowledged = n;
@@ -332,7 +337,7 @@ export class FaultCases {
     lastRequiredWrite: number,
     description: string,
   ): Promise<FaultCaseResult> {
-    const states = computeExpectedStates(progress.asked, this.#fixture.supports.atomicBatch);
+    const states = computeExpectedStates(progress.issued, this.#fixture.supports.atomicBatch);
     const verdict = await this.#openAndCheck(async (engine) => {
       const found = await checkStoreState(engine, states, (write) => write >= lastRequiredWrite);
       await engine.put(LATER_KEY, LATER_VALUE);
@@ -352,7 +357,8 @@ export class FaultCases {
       const after = `${description}, then reopened a second time`;
       return toCaseResult({ ...next, outcome: "missingKey" }, after);
     }
-    // An unacknowledged write may or may not be present.
+    // The outcome `prefix` means that only the latest writes are missing, which is allowed here:
+    // they need not have been acknowledged or durable.
     if (verdict.outcome === "prefix") return toCaseResult({ outcome: "recovered" }, description);
     // No file was damaged, so a store that refuses to open counts as having lost its data.
     if (verdict.outcome === "detected")
@@ -380,7 +386,7 @@ function usedBytes(files: Files): number {
 
 interface WriteProgress {
   /** The last write that was issued, whether or not it was acknowledged. */
-  asked: number;
+  issued: number;
   acknowledged: number;
   /** The last write that a flush or a close has covered. */
   flushed: number;
@@ -412,7 +418,7 @@ async function prepareStore(fixture: StoreFixture): Promise<PreparedStore> {
   const getSize = fixture.disk === undefined ? ({ length }: Uint8Array) => length : countDataBytes;
   const sizes: ReadonlyMap<string, number>[] = [new Map()];
   let [before, now, older]: Files[] = [new Map(), new Map(), new Map()];
-  let open = new Set<string>();
+  let activeFiles = new Set<string>();
   let killed: Files = new Map();
   fixture.replaceFiles(new Map());
   await runWriteCycles(fixture, {
@@ -428,8 +434,8 @@ async function prepareStore(fixture: StoreFixture): Promise<PreparedStore> {
         const old = before!.get(name);
         return old === undefined || Buffer.compare(old, bytes) !== 0;
       };
-      open = new Set([...killed].filter(isChanged).map(([name]) => name));
+      activeFiles = new Set([...killed].filter(isChanged).map(([name]) => name));
     },
   });
-  return { killed, clean: fixture.files(), older: older!, open, sizes };
+  return { killed, clean: fixture.files(), older: older!, activeFiles, sizes };
 }

@@ -5,7 +5,7 @@ import { FOREIGN, identifyWrite, KEY_BYTES, KEY_NAMES, type State } from "./writ
 
 /**
  * - `recovered`: all data is intact.
- * - `createDetectedVerdict`: the engine reported an error, and returned no wrong data.
+ * - `detected`: the engine reported an error, and returned no wrong data.
  * - `prefix`: the store is missing only its latest writes, and the case allows that.
  * - `wrongValue`: a key has a stale value, or a value that was never written.
  * - `missingKey`: a key that should exist has no value.
@@ -17,7 +17,7 @@ export type Outcome =
 
 export interface Verdict {
   readonly outcome: Outcome;
-  /** The wrong data that was observed or, for `createDetectedVerdict`, the error message. */
+  /** The wrong data that was observed or, for `detected`, the error message. */
   readonly seen?: string;
   /** Whether a read returned a value that was never written. */
   readonly hasUnwrittenValue?: boolean;

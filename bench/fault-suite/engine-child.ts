@@ -36,7 +36,7 @@ export class EngineChild {
    * All lines that the child has printed so far, except the status lines that report whether the
    * suite or the engine is running.
    */
-  get answers(): readonly string[] {
+  get responses(): readonly string[] {
     return this.#child.lines.filter((line) => parseStatusLine(line) === undefined);
   }
 

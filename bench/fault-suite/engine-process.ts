@@ -121,6 +121,7 @@ async function load({ specifier, ...task }: EngineTask): Promise<StoreFixtureOpt
 }
 
 const TASKS = {
+  // Runs fault cases at the parent's request.
   try: serveCases,
   write: writeUntilKilled,
   // Runs all write cycles under strace, to record their system calls.

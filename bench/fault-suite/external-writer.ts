@@ -30,7 +30,9 @@ export const ENGINE_PROCESS_PATH = fileURLToPath(
 );
 
 const WRITES_BEFORE_KILL_MAX = 400;
+/** Largest number of consecutive system calls that fail with EIO. */
 const FAILURES_MAX = 3;
+/** "grow" stands for the system calls that need free disk space. */
 const FULL_DISK_CALL_KINDS = ["grow"] as const;
 const FAILING_DISK_CALL_KINDS = ["write", "sync", "read", "rename"] as const;
 
@@ -63,7 +65,7 @@ export class ExternalWriterCases {
     } finally {
       await writer.kill();
     }
-    const acknowledged = Number(writer.answers.at(-1) ?? 0);
+    const acknowledged = Number(writer.responses.at(-1) ?? 0);
     return { dir: this.#store, what: `killed after write ${acknowledged}`, acknowledged };
   }
 
@@ -93,10 +95,11 @@ export class ExternalWriterCases {
     const files = baselineCalls.map(({ file }) => file);
     this.#resetDir();
     const commandPrefix = buildInjectionPrefix(injection, this.#store, files);
+    // The task "write in need" keeps writing while injected I/O errors make some writes fail.
     const writer = this.#start("write in need", commandPrefix);
     const ended = await waitForExit(writer);
     const what = `${error} for ${kind} calls ${first} to ${end}`;
-    const [opened, resultJson] = writer.answers;
+    const [opened, resultJson] = writer.responses;
     if (!writer.isEngineRunning)
       throw new Error(`the writer process ended before the test began: ${ended.message}`);
     // A thread hit the fault early, so the store could not be opened and nothing was written.

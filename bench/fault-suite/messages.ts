@@ -68,6 +68,7 @@ export interface NotTried {
  * `notTried` holds the reason.
  */
 export interface FaultScope {
+  /** The number of cases; Number.MAX_SAFE_INTEGER if it is unbounded. */
   readonly possible: number;
   readonly notTried?: string;
   /** How the fault is injected, if that differs between engines. */

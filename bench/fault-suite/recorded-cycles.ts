@@ -39,12 +39,14 @@ export interface RecordedCrash {
   readonly files: Files;
   /** The number of the last write that must have survived. */
   readonly lastRequiredWrite: number;
+  /** Describes the crash, for the report. */
   readonly what: string;
 }
 
 /**
  * Runs a task of engine-process.ts in the directory `name`, and returns its recorded file
- * operations. The store initially contains the files `start`.
+ * operations. The store initially contains the files `start`. The task `live` runs all
+ * open-write-close cycles, and `recover` opens and closes the store.
  */
 export type Recorder = (
   task: "live" | "recover",

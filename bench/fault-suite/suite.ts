@@ -72,6 +72,10 @@ interface ObservedCase extends Omit<FaultCaseResult, "outcome"> {
   readonly outcome: CountedOutcome;
 }
 
+/**
+ * The engine reported the damage (`detected`), kept all data (`recovered`), or lost only its latest
+ * writes where that is allowed (`prefix`).
+ */
 const HARMLESS: ReadonlySet<CountedOutcome> = new Set(["detected", "recovered", "prefix"]);
 
 /** Runs all faults against one engine. Rejects if its initial store cannot be created in time. */
@@ -170,7 +174,7 @@ class EngineFaultRunner {
       end = await this.#runCases(fault, now + (this.#endNs - now) / faultsLeft, tally);
     }
     const { possible } = this.#scopes[fault]!;
-    const idle = only === undefined ? tally.skipped : 0;
+    const excludedCases = only === undefined ? tally.skipped : 0;
     const note = this.#formatNote(fault, tally, end);
     return {
       engine: this.#engine.name,
@@ -178,7 +182,7 @@ class EngineFaultRunner {
       durability,
       fault,
       ...tally.counts,
-      ...(possible === Number.MAX_SAFE_INTEGER ? {} : { possible: possible - idle }),
+      ...(possible === Number.MAX_SAFE_INTEGER ? {} : { possible: possible - excludedCases }),
       ...(note === "" ? {} : { note }),
       ...(tally.example === undefined ? {} : { example: tally.example }),
     };
@@ -261,6 +265,7 @@ class EngineFaultRunner {
     const dir = path.join(this.#dir, "cases");
     fs.rmSync(dir, { recursive: true, force: true });
     fs.mkdirSync(dir, { recursive: true });
+    // The task "try" runs one case per request.
     const task = { ...this.#createTask(dir), task: "try" };
     this.#child = new EngineChild(launchChild(task, tempDir, ENGINE_PROCESS_PATH), limits);
     try {

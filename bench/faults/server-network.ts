@@ -168,7 +168,7 @@ async function connectToBridge({ pid }: ChildProcess): Promise<number> {
 }
 
 /**
- * Runs a batch of `runIp` commands in the holder's namespace, or by default in that of this
+ * Runs a batch of `ip` commands in the holder's namespace, or by default in that of this
  * process.
  */
 function runIp(lines: readonly string[], holder?: ChildProcess): Promise<void> {

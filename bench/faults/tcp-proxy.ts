@@ -1,11 +1,11 @@
 // A TCP proxy that injects faults: it forwards connections with a delay, a limited rate, or not at
-// all. Other nodes connect through it if the proxied node advertises the proxy's address
-// (`advertise`).
+// all. Other nodes connect through it if the proxied node advertises the proxy's address (the node
+// setting `advertise`).
 //
 // Invariants:
-//  I1. Bytes of one connection and direction arrive in order, whatever the delays. They are lost
-//  only by a cut or a reset, which end the connection.
-//  I2. Buffers are bounded: a sender that is more than BUFFER_BYTES ahead is not read from.
+// I1. Bytes of one connection and direction arrive in order, whatever the delays. They are lost
+//     only if the connection ends during a partition (`isCut`) or is reset.
+// I2. Buffers are bounded: a sender that is more than BUFFER_BYTES ahead is not read from.
 
 import net from "node:net";
 import type { RandomStream } from "../../cluster/runtime.ts";

@@ -48,7 +48,7 @@ export async function openLivePage(state: LiveExperiment): Promise<LivePage> {
   };
 }
 
-/** Maximum number of rates kept per run, one for every 100 ms. */
+/** Maximum number of throughput samples kept per run, one for every 100 ms. */
 const RATES_MAX = 600;
 
 interface ActiveRun {

@@ -49,8 +49,8 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
    */
   readonly runClients?: readonly WorkloadClient[];
   /**
-   * The index of this load generator, if there are several. They share the rate and stagger their
-   * sends.
+   * The index of this load generator and the number of generators, if there are several. They share
+   * the rate and stagger their sends.
    */
   readonly lane?: Lane;
   /**
@@ -66,6 +66,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   /** Number of warm-up operations; only in the run phase. */
   readonly warmupOperations: number;
   readonly maxSeconds?: number;
+  /** Whether to record latencies, not only counts. */
   readonly latency: boolean;
   /** Whether a read that finds nothing counts as failed, as in YCSB but not in db_bench. */
   readonly notFoundFails: boolean;
@@ -91,6 +92,7 @@ export interface RunOptions<S extends MeasuredStore = Engine> {
   readonly onBegin?: () => void;
   /** Called at the end of the warm-up, if there is one. */
   readonly onMeasurement?: () => void;
+  /** Collects the engine's events, and samples its statistics during the phase. */
   readonly watch?: Watch;
   /** Whether a fatal error ends the phase with the metrics so far, instead of rejecting. */
   readonly keepsFailed?: boolean;

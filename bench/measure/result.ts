@@ -23,6 +23,7 @@ export interface ResultInputs {
   readonly startedAtMs: number;
   /** The default is now. */
   readonly finishedAtMs?: number;
+  /** The invocations that contributed rows, if the run was interrupted and resumed. */
   readonly sessions?: Result["sessions"];
   /** The command-line arguments. */
   readonly argv: readonly string[];
@@ -32,10 +33,15 @@ export interface ResultInputs {
   readonly skipped: readonly { readonly engine: string; readonly reason: string }[];
   readonly rows: readonly Row[];
   readonly partial: boolean;
+  /** The recommended engine for each workload. */
   readonly choices?: Result["choices"];
+  /** The recommended quorum or settings. */
   readonly answer?: Result["answer"];
+  /** The experiment's expectations, evaluated against the rows. */
   readonly claims?: Result["claims"];
+  /** The address of the published result that this result reproduces. */
   readonly repeats?: Result["repeats"];
+  /** How this reproduction compares with the original. */
   readonly agreement?: Result["agreement"];
   readonly experiment?: Result["experiment"];
   readonly engineDefaults?: Result["engineDefaults"];
@@ -126,7 +132,10 @@ interface RowInputs {
   readonly valueBytes: number;
   readonly cacheBytes: number;
   readonly notes: readonly string[];
-  /** Whether flushed data had to survive a power loss. The default is a scratch store. */
+  /**
+   * Whether flushed data had to survive a power loss. The default is false: a scratch store, which
+   * is discarded after the run.
+   */
   readonly isKept?: boolean;
   readonly settling?: Settling | undefined;
   /** Bytes still to be compacted when the measurement began, despite waiting for compactions. */
@@ -217,7 +226,10 @@ function describeLogMapping({ writes = 0, mappedWrites }: EngineStats): Pick<Row
   return mappedWrites === undefined ? {} : { logMapped: 2 * mappedWrites > writes };
 }
 
-/** An invalid row has a `failure` too, which keeps it out of every comparison, claim and gate. */
+/**
+ * An invalid row has a `failure` too, which excludes it from comparisons, from the evaluation of an
+ * experiment's claims, and from the regression gate.
+ */
 export function markInvalid(reason: string | undefined): Pick<Row, "invalid" | "failure"> {
   return reason === undefined ? {} : { invalid: true, failure: `the row is invalid: ${reason}` };
 }

@@ -1,4 +1,5 @@
-// Manages one store in one directory during a trial: loads it, and opens it as each run requires.
+// Manages one store in one directory for a series of benchmarks: loads it, and opens it with the
+// durability that each benchmark requires.
 //
 // Invariant: at most one engine is open.
 

@@ -48,8 +48,8 @@ export type MeasureShared = (
 ) => Promise<MeasuredOutcome>;
 
 /**
- * Describes a YCSB workload for other processes, which look workloads up by name. All properties
- * are given explicitly, so the name of any YCSB preset will do.
+ * Describes a YCSB workload for other processes, which look workloads up by name. All properties in
+ * effect (`inForce`) are passed explicitly, so the name of any YCSB preset will do.
  */
 export function toNamedWorkload({ core, client, inForce }: ResolvedProperties): SharedWorkload {
   const { fieldlengthhistogram: _, ...properties } = inForce;

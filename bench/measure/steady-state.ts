@@ -5,12 +5,16 @@ import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import type { Interval, Row } from "../../reports/model/result.ts";
 import { findChangePoints } from "./change-points.ts";
 
-/** Minimum number of values in a level, so that a single outlier does not count as a change. */
+/**
+ * Minimum number of values between two change points, so that a single outlier does not count as a
+ * change.
+ */
 const SEGMENT_MIN = 3;
 const SETTINGS = {
   windowLength: 50,
   maxP: 0.001,
   minSegment: SEGMENT_MIN,
+  // Use ringbench's own variant of change-point detection, not Apache Otava's exact behaviour.
   likeOtava: false,
   // Stalls within a run are the behaviour of the store, not errors of measurement.
   keepsOutliers: true,

@@ -85,8 +85,9 @@ export async function probeEngine(
   }
 }
 
-// Code shared by all targets: recording the steps of a read-modify-write as separate operations,
-// verifying values, retrying inserts, and acknowledging inserts to the workload.
+// Code shared by all drivers (implementations of `Target`): recording the steps of a
+// read-modify-write as separate operations, verifying values, retrying inserts, and acknowledging
+// inserts to the workload.
 //
 // Invariant: between a PENDING result and the matching `resume` or `fail`, `phases[client]`
 // identifies the awaited step.
@@ -140,6 +141,7 @@ export abstract class StoreTarget implements Target {
   protected readonly clock: Clock;
   /** Whether values are checked after reads. */
   protected readonly checks: boolean;
+  /** The OperationStep that each client is waiting for. */
   protected readonly phases: Uint8Array;
   /** Number of records in the last scan, by client. */
   protected readonly rows: Uint32Array;
@@ -258,7 +260,8 @@ export abstract class StoreTarget implements Target {
 // Drives a storage engine.
 //
 // A record is one value with all its fields. Updating a field therefore reads, merges and writes
-// the whole record, and reading a field reads all of it. The result has a note about this.
+// the whole record, and reading a field reads all of it. The benchmark's report has a note about
+// this.
 //
 // As in YCSB, a read-modify-write consists of a read and a write, which are recorded as READ and
 // UPDATE, and together as READ-MODIFY-WRITE.

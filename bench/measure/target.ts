@@ -7,6 +7,7 @@ export const Outcome = {
   ok: 0,
   notFound: 1,
   error: 2,
+  /** A value that was read failed verification. */
   unexpectedState: 3,
 } as const;
 export type Outcome = (typeof Outcome)[keyof typeof Outcome];

@@ -3,8 +3,8 @@
 // The model follows Dayan and Idreos (Dostoevsky, SIGMOD 2018), but uses the actual level sizes
 // instead of powers of the size ratio.
 //
-// 1. A flush writes each byte once. Runs in level 0 are merged `trigger` at a time, so a byte is
-//    rewritten each time its run grows by a factor of `trigger`.
+// 1. A flush writes each byte once. Sorted runs in level 0 are merged `trigger` at a time, so a
+//    byte is rewritten each time its run grows by a factor of `trigger`.
 // 2. A merge into a level rewrites the data that it overlaps there. The cost per byte is the size
 //    of that level divided by the bytes that the level above pushes down for the same key range.
 // 3. A key range of a level is smallest just after it was compacted, and grows evenly until its
@@ -68,7 +68,8 @@ export function predictSpaceAmplification({
 type Settings = ReturnType<typeof completeLsmSettings>;
 
 /**
- * Returns the model's predictions for a run of `lsm`, or the reason why the model does not apply.
+ * Returns the model's predictions for a benchmark of the `lsm` engine, or the reason why the model
+ * does not apply.
  *
  * @param isUniform whether all keys are overwritten equally often
  */
@@ -142,7 +143,7 @@ function findViolatedAssumption(
   if (!isUniform) return "some keys are overwritten more often than others";
   if (row.valueBytes >= largeValueBytes) return "large values are stored outside the tree";
   const isSteady = levelBytes.length > 0 && getFlushedBytes(row) >= 2 * levelBytes.at(-1)!;
-  return isSteady ? undefined : "the run wrote less than twice the size of the data";
+  return isSteady ? undefined : "the benchmark wrote less than twice the size of the data";
 }
 
 function getFlushedBytes({ stats }: Row): number {

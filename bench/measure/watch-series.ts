@@ -148,8 +148,8 @@ const WAIT_NS_MAX = 10e9;
 export type UsageSoFar = Partial<Pick<Costs, "cpuNs" | "deviceBytesRead" | "deviceBytesWritten">>;
 
 /**
- * Ratios and means since the engine was opened. They are not sampled, because the counters give
- * them for each interval.
+ * Ratios and means since the engine was opened. They are not sampled, because their values for each
+ * interval can be derived from the sampled counters.
  */
 const SINCE_OPEN = [
   ...["writeAmplification", "readAmplification", "spaceAmplification"],

@@ -22,13 +22,14 @@ const OPERATIONS = 5000;
  */
 const KEYS = 500;
 const VALUE = new Uint8Array(100).fill(7);
+/** Base of the actors' epochs. An actor is a node together with an epoch (its incarnation). */
 const EPOCH = 2 ** 47;
 const LATER_MS = 1_700_000_000_200;
 const CLIENT = 2 ** 46;
 
 /**
  * Encoding, decoding and merging the versions of one key: two actors with a value of 100 B each,
- * and the requests of two overwritten writes per actor.
+ * and the request ids of two overwritten writes per actor, which are kept to recognise retries.
  */
 export async function createVersionBenchmarks(): Promise<MicroBenchmark[]> {
   return (["dvv", "vector-clock", "lww"] as const).flatMap((name) => {

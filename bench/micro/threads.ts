@@ -39,6 +39,7 @@ interface Speed {
   readonly cpuNs: number;
 }
 
+/** The code under measurement: an engine or the CPU loop. */
 interface Subject {
   /** Runs all operations on the given number of threads. */
   run(threads: number): Promise<unknown>;

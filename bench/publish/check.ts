@@ -25,12 +25,16 @@ export function readContribution(file: string): Contribution {
   return { file, text, result: parseResult(text, file) };
 }
 
-/** Returns the reasons to reject a contribution. Throws ReportError for a corrupt histogram. */
+/**
+ * Returns the reasons to reject a contribution. Throws ReportError for a corrupt histogram. A
+ * result's "address" is its identifier on the site.
+ */
 export function findContributionProblems(
   contribution: Contribution,
   site: Site | undefined,
 ): string[] {
   const { file, result, publisher, isSealed = true } = contribution;
+  // `isSealed` is whether the checksum of a published file matches its contents.
   const licence = site?.settings.licence;
   const existing =
     site?.getResultFile(getResultAddress(result)) === file
@@ -53,6 +57,7 @@ export function findContributionProblems(
 /** Whether two results have the same values in the fields that every site retains. */
 export function isSameRun(left: Result, right: Result): boolean {
   const [ours, theirs] = [left, right].map((result) => {
+    // The publisher's details (the stores that it develops, and the licence) are irrelevant here.
     const text = formatPublishedResult(result, { makerOf: [], licence: "" });
     const { rows } = parsePublished(text, "a result").result;
     return hashJsonValue(rows.map(({ perOperation: _, stats: __, costs: ___, ...row }) => row));
@@ -84,7 +89,10 @@ export function checkContribution(file: string, site: Site | undefined): Checked
   }
 }
 
-/** Returns a failed check if the site's notices are invalid, and otherwise an empty array. */
+/**
+ * Returns a failed check if the site's notices (which mark results as corrected or withdrawn) are
+ * invalid, and otherwise an empty array.
+ */
 export function checkNotices(site: Site | undefined): CheckedResultFile[] {
   try {
     site?.readNotices();

@@ -63,6 +63,7 @@ const NOTICE = ".notice.json";
 const NEW_SITE: SiteSettings = { title: "Results of key-value stores", licence: "CC-BY-4.0" };
 const GENERATED_NAMES = [
   ...[BUILD_CACHE, "index.html", "answers.html", "results.html", "rules.html", "all.csv"],
+  // The folder "r" holds a page per result, and "q" a page per workload and machine type.
   ...["site.css", "site.js", "r", "q"],
 ];
 
@@ -213,8 +214,8 @@ export class Site {
     const addresses = this.listAddresses();
     for (const [i, address] of addresses.entries()) {
       const { size, mtimeMs, ctimeMs } = fs.statSync(this.getResultFile(address));
-      // A repeat may be published before its original, so the stamp records whether the original is
-      // on the site.
+      // A repeat (a result that reproduces another) may be published before its original, so the
+      // stamp records whether the original is on the site.
       const makeStamp = ({ repeats }: Summary) => {
         return `${size} ${mtimeMs} ${ctimeMs} ${addresses.includes(repeats?.address ?? "")}`;
       };
@@ -239,6 +240,8 @@ export class Site {
         return renderResultPage(this.settings, listed, result);
       });
     }
+    // A question is a set of benchmark conditions. Its page compares all results measured under
+    // them.
     const questions = groupByQuestion(all);
     for (const [question, entries] of questions) {
       write(
@@ -268,8 +271,8 @@ export class Site {
   }
 
   /**
-   * Reads a result for rendering. Older repeats compared each entry only with the slowest one, so
-   * their pairwise comparison with the original is computed here.
+   * Reads a result for rendering. Older reproductions compared each store only with the slowest
+   * store, so their pairwise comparison with the original is computed here.
    */
   #readForPages(address: string, addresses: readonly string[]): Published {
     const published = this.#readValidated(address);

@@ -29,6 +29,8 @@ export function checkAgreement(result: Result): string[] {
   const groups = buildComparisonSets([result], listReportSubjects([result], [""])).flatMap(
     (set) => set.groups,
   );
+  // Each set lists the stores that were measured under the same conditions. An entry's `now` holds
+  // its values in the repeat, as [run, value].
   const problems = sets.flatMap(({ title, metric, entries }) => {
     const isMeasured = (name: string, [run, value]: readonly [number, number]) => {
       const rows = groups.flatMap((group) => (group.subject.name === name ? group.rows : []));

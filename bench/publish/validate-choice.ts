@@ -1,4 +1,7 @@
-// Checks that the recommendation of `choose` in a result follows from the result's rows.
+// Checks that a result's engine recommendation (a `Choice`, stored by the `choose` command) follows
+// from the result's rows. `choice.starts` is the number of trials per engine, and `choice.answer`
+// names the recommended engines. The "settled" rate includes the time to finish deferred syncs and
+// compactions.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import { SETTLED_OPS_PER_SEC } from "../../reports/analysis/metrics.ts";

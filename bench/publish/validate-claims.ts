@@ -1,6 +1,6 @@
-// Checks that the stored verdicts of claims follow from the rows. Each claim is re-evaluated with
-// the method version that produced its verdict; otherwise a stricter method would invalidate every
-// older site.
+// Checks that the stored verdicts of claims (an experiment's expectations about its metrics) follow
+// from the rows. Each claim is re-evaluated with the method version that produced its verdict;
+// otherwise a stricter method would invalidate every older site.
 
 import { METHOD_VERSION } from "../../reports/analysis/compare.ts";
 import type { ClaimCase, EvaluatedClaim } from "../../reports/model/claims.ts";
@@ -32,7 +32,10 @@ export function findClaimContradictions({ claims = [], rows }: Result): string[]
   });
 }
 
-/** A published result omits some metrics, and the plan that defines which runs are paired. */
+/**
+ * Whether a claim is undecided only because publishing omits data: some metrics, and the
+ * experiment's run plan, which defines the runs that are paired.
+ */
 function isMissingData(reason: string): boolean {
   return [NOT_PREDICTED, NO_PARTNER].includes(reason) || reason.startsWith(NO_METRIC);
 }

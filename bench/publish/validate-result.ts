@@ -79,9 +79,13 @@ function checkRow(row: Row): string[] {
   };
   checkRate("opsPerSec", opsPerSec, elapsedNs);
   if (settled) checkRate("settled.opsPerSec", settled.opsPerSec, elapsedNs + settled.ms * 1e6);
-  const { writeAmplification: stored, userBytesWritten: put, bytesWritten } = stats;
-  if (typeof stored === "number" && typeof put === "number" && bytesWritten instanceof Object) {
-    const expected = sum(Object.values(bytesWritten)) / put;
+  const { writeAmplification: stored, userBytesWritten, bytesWritten } = stats;
+  if (
+    typeof stored === "number" &&
+    typeof userBytesWritten === "number" &&
+    bytesWritten instanceof Object
+  ) {
+    const expected = sum(Object.values(bytesWritten)) / userBytesWritten;
     if (differs(stored, expected)) {
       found.push(
         `writeAmplification is ${stored}, but the byte counts give ${formatDigits(expected)}`,
@@ -145,7 +149,11 @@ function checkLatency(name: string, stored: Latency, recorded?: Latency): string
   });
 }
 
-/** Rows that are ranked together, or that repeat each other, must have had the same settings. */
+/**
+ * Rows that are ranked together, or that repeat each other, must have had the same settings.
+ * `choices` holds the engine ranking of each workload, and `factors` the settings that an
+ * experiment varies.
+ */
 function findUnequalSettings({ rows, choices = {}, config }: Result): string[] {
   const together = Map.groupBy(rows, ({ engine, benchmark, target, cluster, factors }) => {
     const isChosen = Object.hasOwn(choices, benchmark) && target === undefined && !cluster;

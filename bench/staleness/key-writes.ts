@@ -39,7 +39,9 @@ export class VersionedWrite {
   isDelete = false;
   /** Whether the read that this write is based on found the key deleted. */
   hasFoundNothing = false;
+  /** Whether a stale read has missed this write. */
   isMissed = false;
+  /** Whether this write has been counted as a lost update. */
   isLost = false;
 
   constructor(number: number, client: number, isUpdate: boolean, isOld = false) {
@@ -86,6 +88,7 @@ export class KeyWrites {
   newest: readonly VersionedWrite[] = [];
   /** For each client, its acknowledged writes that none of its own later writes supersedes. */
   readonly own = new Map<number, readonly VersionedWrite[]>();
+  /** For each client, the writes that its earlier reads returned. */
   readonly read = new Map<number, EarlierReads>();
   /** The numbers of the first and the last write that have started. */
   first = Number.POSITIVE_INFINITY;

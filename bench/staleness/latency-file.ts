@@ -79,7 +79,10 @@ function buildModel(tables: ReadonlyMap<LegName, Table>, lastLine: number): Late
     ...(write.back === undefined ? ["writes"] : []),
     ...(read.back === undefined ? ["reads"] : []),
   ];
-  const how = halved.length === 0 ? "one way" : `round trips of ${halved.join(" and ")}, halved`;
+  const how =
+    halved.length === 0
+      ? "one-way latencies"
+      : `with each one-way latency of ${halved.join(" and ")} taken as half of the round trip`;
   return { description: `measured, ${how}`, write, read, remoteMs: 0 };
 }
 

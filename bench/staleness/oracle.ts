@@ -75,6 +75,7 @@ export class StalenessOracle {
   history: HistoryLog | undefined;
   /** Time from the acknowledgement of the newest write to the start of a read of its key. */
   readonly gapsNs = new Histogram();
+  /** For each stale read, the time since the oldest write that it missed was acknowledged. */
   readonly #behindNs = new Histogram();
   #lastNumber = 0;
   #reads = 0;
@@ -89,9 +90,11 @@ export class StalenessOracle {
   #gone = 0;
   /** Like `#gone`, but for writes that were acknowledged before the measurement began. */
   #goneEarlier = 0;
+  /** A timeline of the first write that `#gone` counts. */
   #goneExample: readonly string[] | undefined;
   /** When the measurement began. */
   #startNs = 0;
+  /** Number of reads that violated read your writes. */
   #ownWritesMissed = 0;
   #monotonicReadViolations = 0;
 

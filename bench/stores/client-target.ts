@@ -289,7 +289,8 @@ export class ClientTarget extends StoreTarget {
   ): Uint8Array | undefined {
     if (kind === OperationKind.delete) return undefined;
     if (phase === OperationStep.readToWrite || field < 0) return value;
-    // The next merge overwrites this view, but a retry still needs the value.
+    // `mergeField` returns a view of a buffer that its next call overwrites. Copy it, because a
+    // retry still needs the value.
     return this.workload.mergeField(record!, field, value).slice();
   }
 

@@ -30,6 +30,7 @@ export async function connectClients(
   const { onPeer } = peers;
   const createWorld = (name: string) => ({
     ...createRuntimeWithoutNetwork(name, { clock, timer }),
+    // Schedules callbacks in the current or the next event-loop tick.
     turns: timer,
   });
   const first = await connect(createWorld("client"), { addresses, onPeer, ...credentials });

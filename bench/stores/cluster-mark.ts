@@ -12,6 +12,7 @@ export interface MarkedCluster {
   /** Name of the engine of all nodes. */
   readonly engine: string;
   readonly nodes: number;
+  /** The replication factor. */
   readonly n: number;
   readonly conflicts: ConflictMode;
 }

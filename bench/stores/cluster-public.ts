@@ -17,6 +17,7 @@ export {
 } from "../../cluster/checking/linearizability.ts";
 export {
   checkLostWrites,
+  // A tolerated loss: every replica that had the write lost its data before replicating it.
   type ExcusedLoss,
   type LostWritesOptions,
   type LostWritesVerdict,
@@ -27,6 +28,7 @@ export {
   checkLists,
   checkMovement,
   checkOwnership,
+  // The preference lists and rings that the placement checks take as input.
   type JudgedList,
   type JudgedRing,
   type PlacementProblem,
@@ -59,6 +61,7 @@ export type {
   WriteResult,
 } from "../../cluster/client.ts";
 export { ClusterClient, type ScanRange } from "../../cluster/client.ts";
+// `WriteFate` states whether a failed write may still have been applied.
 export { ClusterError, type ClusterErrorCode, type WriteFate } from "../../cluster/errors.ts";
 export {
   type ConflictMode,
@@ -68,20 +71,24 @@ export {
 } from "../../cluster/keyspace.ts";
 export type { Liveness } from "../../cluster/membership/events.ts";
 export { ClusterNode } from "../../cluster/node.ts";
+// `NodeParts`, like `AutoscaleParts`, holds a constructor's options and dependencies.
 export type { NodeParts, NodeStats } from "../../cluster/node-parts.ts";
 export type {
   AutoscaleSettings,
   Provider,
+  // The data centre and racks that the autoscaler requests for new nodes.
   Wish,
 } from "../../cluster/ownership/autoscale-settings.ts";
 export type { AutoscaleParts } from "../../cluster/ownership/autoscaler.ts";
 export type { ChangePreview, ChangeRequest } from "../../cluster/ownership/change-plan.ts";
 export {
+  // Creates the initial ring ownership of a new cluster.
   foundingOwnership,
   type Ownership,
   type RingChange,
 } from "../../cluster/ownership/ownership.ts";
 export type { AwaitedMember, ChangeStatus } from "../../cluster/ownership/ring-changes.ts";
+// `Steward` carries out ring changes, such as adding and removing nodes.
 export { Steward } from "../../cluster/ownership/steward.ts";
 export { type Finding, Scrub } from "../../cluster/repair/scrub.ts";
 export type { Consistency, Level } from "../../cluster/replication/consistency.ts";
@@ -123,6 +130,7 @@ export type {
 } from "../../cluster/runtime.ts";
 export type { Identity } from "../../cluster/transport/grpc/access.ts";
 export type { Connection } from "../../cluster/transport/grpc/connect.ts";
+// `Turns` schedules callbacks in the current or the next event-loop tick.
 export { LocalNetwork, type Turns } from "../../cluster/transport/local.ts";
 export {
   type Context,

@@ -13,6 +13,10 @@ const READY_POLL_INTERVAL_MS = 50;
  */
 const READY_POLLS_MAX = 200;
 
+/**
+ * `lacking` lists the keyspaces that a node is still rebuilding, and `unreached` the peers that it
+ * cannot reach.
+ */
 type NodeReadiness = Pick<StatusResponse, "lacking" | "unreached">;
 
 /**

@@ -40,6 +40,7 @@ export async function connectCluster(
   const parts = { clock: systemClock, timer: systemTimer };
   const world = {
     ...createRuntimeWithoutNetwork(`client-${process.pid}`, parts),
+    // Schedules callbacks in the current or the next event-loop tick.
     turns: systemTimer,
   };
   const credentials = tls && { credentials: createClientCredentials(tls) };

@@ -26,7 +26,9 @@ export interface MeasuredCluster {
   readonly sloppy: boolean;
   readonly read: Consistency;
   readonly write: Consistency;
+  /** Whether a read is sent to all replicas, or only to the R that it needs. */
   readonly fanOut: ReadMode["fanOut"];
+  /** The read repair mode. */
   readonly repair: ReadMode["repair"];
   /** One-way latency between data centres in milliseconds; 0 for none. */
   readonly wanMs: number;

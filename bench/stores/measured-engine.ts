@@ -1,6 +1,7 @@
 // Keeps all caches of a measured engine within `cacheBytes`, so that engines are compared at the
-// same cache size. Every engine except `memory` does this itself. `memory` sizes its hot values
-// with a separate setting, which applications normally set to all the memory they can spare.
+// same cache size. Every engine except `memory` does this itself. `memory` limits the values that
+// it holds in RAM (its "hot" values) with a separate setting, `memoryBytes`, which applications
+// normally set to all the memory they can spare.
 
 import type { EngineModule, EngineOptions } from "../../engines/engine.ts";
 import { loadEngine } from "../../engines/registry.ts";

@@ -35,10 +35,14 @@ export interface ProcessClusterLayout {
   /** Engine-specific settings. */
   readonly engineSettings?: EngineOptions["settings"];
   readonly cacheBytes: number;
-  /** `EngineOptions.scratch` of every store. */
+  /**
+   * Whether the stores are disposable, so that flushed data need not survive a power loss
+   * (`EngineOptions.scratch`).
+   */
   readonly scratch?: boolean;
   readonly keyspaces: readonly KeyspaceSettings[];
   readonly autoscale?: AutoscaleSettings;
+  /** Whether nodes send requests to replicas over a gRPC stream, or as separate unary calls. */
   readonly replicaCalls: "stream" | "unary";
   /** Number of nodes by data centre. */
   readonly nodes: Readonly<Record<string, number>>;
@@ -500,8 +504,9 @@ function signalNode(dir: string, id: string, signal: NodeJS.Signals): void {
 }
 
 /**
- * Starts new nodes with the existing nodes as seeds, without adding them to the ring. Returns the
- * nodes that started. If none did, rejects with the error of `startNodeProcess`.
+ * Starts new nodes with the existing nodes as seeds, without adding them to the ring. The `Wish`
+ * specifies their data centre and racks. Returns the nodes that started. If none did, rejects with
+ * the error of `startNodeProcess`.
  */
 export async function addNodes(
   dir: string,

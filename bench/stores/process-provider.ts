@@ -4,7 +4,7 @@
 import type { Provider, Wish } from "../../cluster/ownership/autoscale-settings.ts";
 import type { RingNode } from "../../cluster/ring/ring.ts";
 
-/** Starts `start` nodes in the data centre and racks of `wish`, or stops the node `stop`. */
+/** Starts `start` nodes in the data centre and racks of `placement`, or stops the node `stop`. */
 export type ProviderRequest =
   | { readonly id: number; readonly start: number; readonly placement: Wish }
   | { readonly id: number; readonly stop: string };
@@ -38,7 +38,7 @@ export function createParentProvider(): Provider | undefined {
     return response.promise;
   };
   return {
-    start: (count, placement) => sendRequest({ start: count, wish: placement }),
+    start: (count, placement) => sendRequest({ start: count, placement }),
     stop: async (node) => void (await sendRequest({ stop: node })),
   };
 }

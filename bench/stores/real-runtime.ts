@@ -6,7 +6,10 @@ import { Random } from "../../workloads/random.ts";
 import type { Timer } from "../measure/timer.ts";
 import { createFineWallClock } from "./fine-wall-clock.ts";
 
-/** Only the simulation uses probes and deliberately injected bugs. */
+/**
+ * No-op versions of the simulation's hooks: `buggify` enables rare code paths, `mark` counts that a
+ * code path was reached, and `isPlanted` enables a deliberately injected bug.
+ */
 const NO_PROBES: NodeProbes = {
   buggify: () => false,
   mark: () => {},

@@ -1,8 +1,9 @@
-// Evaluates claims by version 1 of the method. The behaviour is frozen, because this code only
-// validates verdicts that were published with that version.
+// Evaluates claims (an experiment's expectations about its metrics) by version 1 of the statistical
+// method. The behaviour is frozen, because this code only validates verdicts that were published
+// with that version. A cell holds the repeated runs of one combination of settings.
 //
-// It differs from the current method in that `<` and `>` include their bound, one seed decides any
-// claim, and fewer kinds of rows are rejected.
+// It differs from the current method in that `<` and `>` include their bound, a single simulated
+// run (one seed) is enough to decide a claim, and fewer kinds of rows are rejected.
 
 import { quantileOfNormal } from "../../../reports/analysis/distributions.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";
@@ -21,7 +22,7 @@ const VERDICTS: readonly ClaimVerdict[] = ["fails", "undecided", "holds"];
 
 /**
  * Returns, for each claim, all checks that have the claim's verdict. A result stores only one of
- * them, chosen by the order of its plan.
+ * them, which depends on the order of the experiment's runs.
  */
 export function evaluateByMethod1(
   given: readonly GivenClaim[],
@@ -52,6 +53,7 @@ class Method1Checker {
   }
 
   evaluate(check: Check): ClaimCase {
+    // The claim holds if the interval lies within `region`, and fails if it lies outside `allowed`.
     const { region, allowed = region } = check;
     const isPredicted = !Number.isNaN(region.low) && !Number.isNaN(region.high);
     const estimate = isPredicted ? this.#estimate(check) : undefined;
@@ -116,6 +118,7 @@ class Method1Checker {
 }
 
 function read(row: Row, metric: Metric): number | undefined {
+  // `gone` counts the acknowledged writes that the store had lost by the end of the run.
   return metric.name === "lostWrites" ? row.staleness?.gone : metric.read(row);
 }
 
@@ -146,6 +149,10 @@ function readLogs({ rows }: Cell, metric: Metric): Runs | undefined {
   return new Map(values.map(([run, value]) => [run, Math.log(value)]));
 }
 
+/**
+ * The kinds of row problem that make a row unusable. "compactions behind" means that the store did
+ * not finish its compactions.
+ */
 const REJECTED = ["failed", "partial", "compactions behind"];
 
 function isUsable({ rows }: Cell, metric: Metric): boolean {

@@ -65,6 +65,7 @@ interface IntervalOptions {
   readonly pooled: SumOfSquares;
   /** The number of runs that contribute to each value: 2 for a difference, otherwise 1. */
   readonly runs: number;
+  /** The probability that the interval misses the true value. */
   readonly error: number;
 }
 

@@ -1,5 +1,6 @@
-// How `choose` ordered engines before choices recorded their method. Sites still hold such choices,
-// and `publish` checks them by this rule, so it must not change.
+// How the `choose` command ranked engines before its recommendations (`Choice`) recorded a method
+// version. Results sites still hold such recommendations, and `publish` checks them by this rule,
+// so it must not change.
 //
 // It is a two-way ANOVA of the logarithms, by engine and trial. All pairs share its residual
 // variance, and the error rate is divided among them (Bonferroni).

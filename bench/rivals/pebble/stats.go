@@ -47,6 +47,7 @@ func (st *stats) finishOps(operations int64) {
 	}
 }
 
+// tick prints a progress line if one is due.
 func (st *stats) tick() {
 	interval := time.Since(st.tickAt)
 	if interval < st.tickEvery {

@@ -1,4 +1,5 @@
-// Parses store addresses in the form in which hosting providers print them.
+// Parses store addresses in the form in which hosting providers print them. A `ServedKind` is the
+// adapter for one kind of external database.
 //
 // Invariants:
 //  I1. No part of a password is ever mistaken for a host: an ambiguous address is rejected.
@@ -41,6 +42,7 @@ export function readAddress(text: string, kind: ServedKind, isUserModule: boolea
       `list all servers after a single ${kind.schemes[0]}://, as in HOST:PORT,HOST:PORT`,
     );
   }
+  // `kind.members` is whether the store accepts a list of servers.
   if (others.length > 0 && kind.members !== true) {
     throw createError(
       `the address lists ${hosts.length} servers, but ${kind.name} ` +
@@ -100,6 +102,7 @@ function rejectUnsupportedParts(
   name: string,
   createError: (what: string) => StoreError,
 ): void {
+  // `used` maps each supported parameter to its accepted values.
   const { path, pathAdvice, used, parameterAdvice } = ADDRESS_RULES[name]!;
   const names = [...url.searchParams.keys()];
   for (const [i, parameter] of names.entries()) {

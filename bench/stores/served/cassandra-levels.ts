@@ -63,6 +63,9 @@ export function seesWrites(read: string, write: string, replicas: Replicas): boo
   return overlapsLocally || readMinimum.all + writeMinimum.all > countReplicas(replicas);
 }
 
+/**
+ * The minimum number of replicas that respond: in the client's data centre (`near`), and overall.
+ */
 interface RequiredReplicas {
   readonly near: number;
   readonly all: number;

@@ -58,6 +58,7 @@ export const cassandraKind: ServedKind = {
   schemes: ["cassandra"],
   reads: CASSANDRA_READ_LEVELS,
   writes: CASSANDRA_WRITE_LEVELS,
+  // The address may list several nodes.
   members: true,
   async connect(address, use) {
     const hostPort = `${address.hostname}:${address.port || DEFAULT_PORT}`;
@@ -164,6 +165,7 @@ async function openStore(connection: CassandraConnection): Promise<ServedStore> 
     version,
     copies: countReplicas(replicas),
     durability,
+    // The consistency guarantee. "fresh" means that a read sees the last acknowledged write.
     promise: usesPaxos ? "linearizable" : isFresh ? "fresh" : "eventual",
     notes: [
       `reads at ${use.read} ${freshness}; writes at ${use.write}; last write wins`,
@@ -207,6 +209,7 @@ function createSpace(
         `CREATE TABLE "${name}".records ${columns} WITH comment = ${quote(OWNER_COMMENT)}`,
       );
     },
+    // Whether the space supports scans in key order.
     hasOrder: async () => false,
     /** Nodes keep a snapshot of the dropped data, unless they are configured not to. */
     clear: async () => void (await execute(`DROP KEYSPACE IF EXISTS "${name}"`)),

@@ -1,5 +1,6 @@
-// Conformance cases that every `ServedStore` implementation must pass, whether built in or supplied
-// by a user. A space is the namespace in which a run keeps its records.
+// Conformance cases that every `ServedStore` (an adapter for an external database) must pass,
+// whether built in or supplied by a user. A space is the namespace in which a run keeps its
+// records.
 
 import { deepStrictEqual } from "node:assert/strict";
 import type { StoreClient } from "../../measure/store-client.ts";

@@ -1,7 +1,7 @@
 // The store adapter for etcd (v3 API).
 //
-// Each record is one key with the prefix `ringbench:SPACE:`. etcd sorts keys bytewise, so scans
-// need no extra index.
+// Each record is one key with the prefix `ringbench:SPACE:`, where SPACE is the namespace of a
+// run's records. etcd sorts keys bytewise, so scans need no extra index.
 //
 // Consistency levels. A `linearizable` read waits until a majority confirms that the contacted
 // member is up to date. A `serializable` read is served by that member alone, which may be lagging
@@ -317,7 +317,9 @@ async function openStore(members: Members, use: StoreUse): Promise<ServedStore> 
     version: `etcd ${version}`,
     copies,
     durability: "group",
+    // etcd guarantees that no fault loses an acknowledged write.
     keepsWrites: true,
+    // The consistency guarantee.
     promise: isLinearizable ? "linearizable" : "eventual",
     notes: [`${use.read} reads: ${readGuarantee}; ${writeGuarantee}`],
     ...createSpace(members, names),
@@ -343,6 +345,7 @@ function createSpace(members: Members, { marker, records, end }: SpaceKeys): Ser
         { key: marker, value: Buffer.from(MARKER_VALUE) },
         () => {},
       ),
+    // Whether the space supports scans in key order.
     hasOrder: async () => true,
     async clear() {
       const page = { key: records, rangeEnd: end, limit: KEYS_PER_DELETE, keysOnly: true };

@@ -52,6 +52,7 @@ const OPENS = {
 interface LocalCassandraOptions extends LocalOptions {
   readonly nodes: number;
   readonly durability: Durability;
+  /** Whether Cassandra may be downloaded if it is not installed. */
   readonly downloads?: boolean;
 }
 
@@ -138,6 +139,7 @@ class LocalCassandra extends ServerGroup {
     ];
     await processes.start(name, {
       command: network?.wrapCommand(name, command) ?? command,
+      // The readiness check, which is polled until it returns true.
       answers: async () => {
         // Check the cluster name, because another server may be listening on the port.
         const rows = await this.#query(name, "SELECT cluster_name FROM system.local", 1);

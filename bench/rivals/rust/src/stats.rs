@@ -16,6 +16,7 @@ pub struct Stats {
 /// Number of operations between checks whether a progress line is due.
 const TICK_OPERATIONS: u64 = 1000;
 
+/// The interval between progress lines, and the time and operation count of the last line.
 struct Ticks {
     every: Duration,
     since: Instant,
@@ -55,6 +56,7 @@ impl Stats {
         }
     }
 
+    /// Prints a progress line if one is due.
     fn tick(&mut self) {
         let Some(ticks) = &mut self.ticks else { return };
         let now = Instant::now();
