@@ -240,8 +240,8 @@ export class Site {
         return renderResultPage(this.settings, listed, result);
       });
     }
-    // A question is a set of benchmark conditions. Its page compares all results measured under
-    // them.
+    // A "question" is one workload on one kind of machine. Its page compares the results that share
+    // both.
     const questions = groupByQuestion(all);
     for (const [question, entries] of questions) {
       write(
