@@ -62,6 +62,7 @@ export class Serving {
     this.#parts = parts;
     const { runtime, ownership, send, onEvent } = parts;
     const { dir, openEngine, watch, pending, antiEntropy, upkeepBytesPerSecond } = parts.node;
+    // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance.
     const bytesPerSecond = upkeepBytesPerSecond ?? MAINTENANCE_BYTES_PER_SECOND;
     const budget = new ByteBudget(runtime, { bytesPerSecond });
     this.#budget = budget;
@@ -184,6 +185,7 @@ class Maintenance {
     const isUp = (node: NodeId): boolean => liveness.isUp(node);
     const { repairs, localKeyspaces } = hosting;
     const expediteRepair = (node: NodeId): void => {
+      // The planted bug skips the immediate repair of a node that has missed writes.
       if (!runtime.probes.isPlanted("return-unnoticed")) repairs?.expedite(node);
     };
     this.#hintDelivery = new HintDelivery({
@@ -235,10 +237,12 @@ class Maintenance {
   findBusyReason(ownership: Ownership): string | undefined {
     const pinnedReason = this.#hosting.getHandoverBlocker();
     if (pinnedReason !== undefined) return pinnedReason;
+    // The node is still copying the keys that it will own.
     if (!this.#transfers.isReady(ownership)) return "it takes over keys that will be its own";
     const { hints, runtime } = this.#node;
     const { pending } = hints.sumCounters();
     if (ownership.step === "switch" && pending > 0 && !staysInRing(ownership, runtime.nodeId)) {
+      // The node is leaving the ring, and must first deliver its hints.
       return `it leaves, and hands back ${pending} keys that it keeps for others`;
     }
     if (ownership.step !== "transfer") return undefined;

@@ -1,5 +1,6 @@
-// Keeps a node's ownership (ownership.ts) up to date. Gossip and requests carry only the epoch; a
-// node with a newer epoch sends the ownership to nodes with an older epoch.
+// Keeps a node's copy of the ownership (the assignment of keys to nodes, see ownership.ts) up to
+// date. Gossip and requests carry only the epoch; a node with a newer epoch sends the ownership to
+// nodes with an older epoch.
 //
 // Steps when a newer ownership arrives:
 //  1. If this node has been out of the ring since its current epoch, or is out of it now, it moves
@@ -39,7 +40,10 @@ export interface FollowerParts {
   readonly send: (to: NodeId, body: OwnershipMessageBody) => void;
   /** Called once for each adopted epoch, in order; epochs may be skipped. */
   readonly adopt: (ownership: Ownership) => void;
-  /** Describes the work that this node must finish before the step can end; undefined if none. */
+  /**
+   * Describes the work that this node must finish before the current step of a ring change can end;
+   * undefined if there is none.
+   */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   /**
    * Moves aside the data from this node's earlier membership of the ring. Returns true
@@ -47,6 +51,7 @@ export interface FollowerParts {
    * the disk fails.
    */
   readonly letGo: () => MaybePromise<boolean>;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   /** Called with a node's response to a poll for its epoch. */
   readonly onPolled: (from: NodeId, epoch: number, whyBusy: string | undefined) => void;
@@ -77,9 +82,9 @@ export class Follower {
   }
 
   /**
-   * Adopts the ownership on disk, or else `founding`; with neither, waits for another node to send
-   * one. Returns whether the disk had an ownership. Throws EngineError, and ClusterError
-   * CLUSTER_SETTINGS if the disk belongs to another node or cluster.
+   * Adopts the ownership on disk, or else `founding`, the cluster's initial ownership; with
+   * neither, waits for another node to send one. Returns whether the disk had an ownership. Throws
+   * EngineError, and ClusterError CLUSTER_SETTINGS if the disk belongs to another node or cluster.
    */
   start(founding: Ownership | undefined): boolean {
     const { cluster } = this.#parts;
@@ -129,6 +134,7 @@ export class Follower {
   #isMembershipUnchanged({ since }: Ownership): boolean {
     const { runtime } = this.#parts;
     const { nodeId, probes } = runtime;
+    // The planted bug makes a node that left and rejoined the ring keep its old data.
     if (this.#current === undefined || probes.isPlanted("old-members-keep-all")) return true;
     return this.#current.since[nodeId] === since[nodeId];
   }
@@ -151,6 +157,7 @@ export class Follower {
       return true;
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
+      // Counts the ownerships that could not be written to disk.
       this.#parts.runtime.probes.mark("who owns what could not be kept");
       return false;
     }
@@ -189,7 +196,7 @@ export class Follower {
   /** Sends an ownership to a node; by default the current one. */
   sendOwnership(node: NodeId, ownership = this.#current): void {
     if (ownership === undefined || node === this.#parts.runtime.nodeId) return;
-    this.#parts.send(node, { kind: "tell", text: encodeOwnership(ownership) });
+    this.#parts.send(node, { kind: "deliver", text: encodeOwnership(ownership) });
   }
 
   /** Polls a member for whether it has adopted this epoch and is ready for the next. */
@@ -206,7 +213,7 @@ export class Follower {
       case "ask":
         this.heardOf(from, message.epoch);
         return;
-      case "tell":
+      case "deliver":
       case "welcome":
         this.#handleOwnership(message.text);
         return;

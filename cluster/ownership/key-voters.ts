@@ -71,7 +71,10 @@ export class KeyVoters {
     return result;
   }
 
-  /** A bug planted to test the simulator: a former voter keeps using the plan in which it voted. */
+  /**
+   * A bug planted to test the simulator: a former voter keeps using the voter list of the previous
+   * ring.
+   */
   #applyPlantedBug(position: number, voters: readonly NodeId[]): VoterLists | undefined {
     const { probes, nodeId } = this.#runtime;
     const { epoch, step } = this.#ownership;

@@ -21,6 +21,7 @@ import type { Provider, Wish } from "./autoscale-settings.ts";
 
 export interface MachinesParts {
   readonly clock: Pick<NodeClock, "nowMs">;
+  /** How long a new machine may take to join, and how long an idle one runs before dismissal. */
   readonly graceMs: number;
   readonly provider: Provider;
   readonly dismiss: (node: NodeId) => void;
@@ -115,7 +116,7 @@ export class MachinePool {
   ): void {
     for (const id of members) this.#starting.delete(id);
     for (const [id, { sinceMs }] of this.#starting) {
-      // An earlier steward may have dismissed it.
+      // An earlier steward may have dismissed the machine. The state "open" means not dismissed.
       const isOpen = (reports.get(id)?.dismissalState ?? "open") === "open";
       if (isOpen && nowMs - sinceMs < this.#parts.graceMs) continue;
       this.#starting.delete(id);

@@ -30,7 +30,7 @@ const ownershipMessage = oneOfKinds("an ownership message", {
   /** Requests an ownership newer than this epoch, which is 0 if the sender has none. */
   ask: [1, { ...header, epoch: integer }],
   /** Delivers an ownership; the text is the output of `encodeOwnership`. */
-  tell: [2, { ...header, text: utf8 }],
+  deliver: [2, { ...header, text: utf8 }],
   /** Queries whether the receiver has this epoch, and is ready for the next step. */
   poll: [3, { ...header, epoch: integer }],
   /** The response to `poll`: the sender's epoch, and its remaining work in this step. */

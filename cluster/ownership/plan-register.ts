@@ -35,6 +35,7 @@ export interface PlanRegisterParts {
   /** The ownership that this node uses. */
   readonly current: () => Ownership;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -110,6 +111,7 @@ export class PlanRegister {
     const number = this.#requests++;
     this.#openRequests.add(number);
     try {
+      // `openFrom` is the lowest request number that is still in progress.
       const retryInfo = { ...NO_RETRIES, openFrom: Math.min(...this.#openRequests) };
       const args = [expected, encodeToBytes(next), { client: this.#client, number }] as const;
       const answer = await this.#registers.compareAndSet(KEY, ...args, TIMEOUT_MS, retryInfo);

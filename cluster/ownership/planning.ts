@@ -50,10 +50,15 @@ export interface PlanningParts {
   readonly openStore: (dir: string, options: VoteStoreOptions) => Promise<void>;
   /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, message: Message) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly adopt: (ownership: Ownership) => void;
+  /** Moves aside the data from this node's earlier membership of the ring. */
   readonly releaseData: FollowerParts["letGo"];
-  /** Describes the work that this node must finish before the step can end; undefined if none. */
+  /**
+   * Describes the work that this node must finish before the current step of a ring change can end;
+   * undefined if there is none.
+   */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
   /** Returns why keys cannot move to other nodes, or undefined if they can. */
   readonly getHandoverBlocker: () => string | undefined;
@@ -125,7 +130,7 @@ export class Planning {
 
   /**
    * Resolves once this node has an ownership; a new node is admitted first. Throws EngineError, and
-   * the same ClusterErrors as Admission.enter.
+   * the same ClusterErrors as Admission.requestAdmission.
    */
   async loadOwnership(): Promise<StartMode> {
     if (this.#follower.start(this.#parts.founding)) return "again";

@@ -2,8 +2,8 @@
 //
 // Steps of a requested change:
 //  1. Joining nodes must respond, or the change would wait for them forever. Nodes declared gone
-//     must not respond, or their data would be lost needlessly. No member may report that its keys
-//     cannot move.
+//     (permanently lost) must not respond, or their data would be lost needlessly. No member may
+//     report that its keys cannot move.
 //  2. The change is planned from the newest ring, and rejected if replicas would be lost
 //     (change-plan.ts).
 //  3. The consensus register decides the change (steward.ts). The nodes then complete it

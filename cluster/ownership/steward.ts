@@ -39,6 +39,7 @@ interface StewardParts {
   readonly liveness: Liveness;
   /** Describes the work that this node must finish before the step can end; undefined if none. */
   readonly whyBusy: (ownership: Ownership) => string | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -79,7 +80,7 @@ export class Steward {
     return this.#commit(current, beginChange(current, plan(current)));
   }
 
-  /** Restarts a step without members that are gone. @throws ClusterError as `begin` */
+  /** Restarts a step without permanently lost members. @throws ClusterError as `begin` */
   async goOnWithout(selectNodes: (ownership: Ownership) => readonly NodeId[]): Promise<Ownership> {
     const current = await this.#readNewest();
     return this.#commit(current, declareGone(current, selectNodes(current)));
@@ -134,6 +135,7 @@ export class Steward {
   #advanceIfReady(): void {
     const { current } = this.#parts.follower;
     if (this.#isBusy || current === undefined || current.epoch !== this.#readyEpoch) return;
+    // The planted bug ends a step while one member is not ready yet.
     const isBugPlanted = this.#parts.runtime.probes.isPlanted("step-before-all-know");
     const missing = listChangeMembers(current).filter((member) => !this.#ready.has(member));
     if (missing.length > (isBugPlanted ? 1 : 0)) return;
@@ -168,6 +170,7 @@ export class Steward {
   /** Proposes and adopts the next value (steps 2 and 3). */
   async #commit(current: Ownership, next: Ownership): Promise<Ownership> {
     const { register, runtime } = this.#parts;
+    // The planted bug skips the register, so that two autoscalers can both change the ring.
     const skipsConsensus = runtime.probes.isPlanted("two-scalers-act");
     if (!skipsConsensus && !(await register.propose(current, next)))
       throw createConflictError(await this.#readNewest());
@@ -181,6 +184,7 @@ export class Steward {
     const { follower, runtime } = this.#parts;
     follower.learn(ownership);
     const isStored = follower.current !== undefined && follower.current.epoch >= ownership.epoch;
+    // The probe counts the times that the steward's disk had no space for a new ownership.
     if (!isStored) runtime.probes.mark("a steward has no room for the next step");
     this.#unstored = isStored ? undefined : ownership;
     return isStored;

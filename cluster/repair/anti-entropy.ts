@@ -1,5 +1,5 @@
-// Anti-entropy for one keyspace on one node: starts comparisons with other nodes (comparison.ts),
-// and responds to the comparisons that they start (responder.ts).
+// Anti-entropy for one keyspace on one node: starts comparisons of its replicas with those of other
+// nodes (comparison.ts), and responds to the comparisons that they start (responder.ts).
 //
 // Invariants:
 //  I1. This node runs at most one comparison at a time per peer and partition. Later ones wait.
@@ -26,7 +26,7 @@ interface AntiEntropyParts extends LocalReplica {
   /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent?: (event: AntiEntropyEvent) => void;
-  /** How long a difference must persist before an exchange repairs it. Default: 2000. */
+  /** How long a difference must persist before a two-way comparison repairs it. Default: 2000. */
   readonly confirmMs?: number;
   /** The maximum time allowed between reading versions and sending them. */
   readonly dataMs: number;

@@ -100,6 +100,7 @@ async function copyDifferences(
         return suspects.length < SUSPECTS_MAX;
       });
       if (suspects.length === 0) return "equal";
+      // The planted bug skips step 3.
       if (!isPlanted(remote, "entropy-unconfirmed")) await pause(local.runtime, confirmMs);
       await copyVersions(remote, suspects, direction);
       break;
@@ -164,6 +165,7 @@ async function findDifferingChildren(
   level: number,
   next: number,
 ): Promise<number[]> {
+  // The planted bug compares a local leaf where it should compare the sum of a subtree.
   const isBugPlanted = isPlanted(remote, "entropy-coarse-wrong");
   const width = 2 ** (next - level);
   const differing: number[] = [];
@@ -260,6 +262,7 @@ async function findDifferingKeys(
   offsets: readonly number[],
 ): Promise<{ readonly differences: Difference[]; readonly end: number }> {
   const { local, partition } = remote;
+  // A "look" request returns the peer's keys and hashes at the offsets.
   const { entries, end } = await remote.request("look", { offsets });
   if (end <= offsets[0]!) throw new ComparisonEndedError("failed");
   const differing = new Map<string, Difference>();
@@ -332,6 +335,7 @@ async function sendVersions(
   remote: RemoteReplica,
   differences: readonly Difference[],
 ): Promise<void> {
+  // The planted bug fetches versions, but never sends any.
   if (isPlanted(remote, "entropy-one-way")) return;
   const { counts, local } = remote;
   let entries: KeyVersions[] = [];

@@ -61,7 +61,12 @@ export class Completeness {
     return this.#isComplete;
   }
 
-  /** Returns the state to report to other nodes. A founder reports `founding` a little longer. */
+  /**
+   * Returns the state to report to other nodes. `whole`: the replica is complete. `founding`: it
+   * may be a founder, or became complete as one within FOUNDING_MS. `rebuilding`: it is incomplete,
+   * and has damaged stores to salvage. `salvaged`: it is incomplete, and has nothing left to
+   * salvage.
+   */
   getReportedState(): CompletenessState {
     const isRecentFounder = this.#parts.clock.nowMs() < this.#foundedMs + FOUNDING_MS;
     if (this.#isComplete) return isRecentFounder ? "founding" : "whole";

@@ -23,6 +23,7 @@ interface TransfersParts {
   readonly isUp: (node: NodeId) => boolean;
   /** Undefined for a node without anti-entropy, which cannot copy anything. */
   readonly keyspaces: () => readonly KeyspaceRepair[] | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -80,6 +81,7 @@ export class Transfers {
       if (isCancelled()) return;
     }
     this.#isDone = true;
+    // Counts the nodes that have finished copying all their new partitions.
     runtime.probes.mark("a node has all that it takes over");
   }
 
@@ -93,6 +95,7 @@ export class Transfers {
     const { isUp, runtime } = this.#parts;
     const { probes } = runtime;
     const gone = new Set(ownership.change!.gone);
+    // Two bugs planted to test the simulator: copy nothing, and skip the sources that are down.
     if (probes.isPlanted("transfer-from-none")) return true;
     for (const source of sources) {
       if (gone.has(source)) continue;
@@ -112,6 +115,7 @@ interface HandoffParts {
   readonly runtime: Runtime;
   readonly isUp: (node: NodeId) => boolean;
   readonly keyspaces: () => readonly KeyspaceRepair[];
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: PartitionHandedOffEvent) => void;
 }
@@ -210,6 +214,7 @@ export class Handoff {
     const isUnchanged = (): boolean => {
       return this.#ownership === ownership && index.isReady && index.putsOf(partition) === puts;
     };
+    // The planted bug removes the keys without sending them to the replicas first.
     if (!runtime.probes.isPlanted("give-back-unasked")) {
       for (const replica of repair.listReplicas(partition)) {
         const { end } = await repair.antiEntropy.compare("give", replica, partition);
@@ -222,6 +227,7 @@ export class Handoff {
       const { entries, end } = await index.list(partition, spans, { entriesMax: KEYS_MAX });
       await budget.take(entries.reduce((sum, { key }) => sum + key.length + REMOVAL_BYTES, 0));
       if (!isUnchanged()) break;
+      // Restarts any tombstone removal in this partition, since versions have moved (witness.ts).
       witness.recordTransfer(partition);
       const failed = await witness.drop(entries);
       removed += entries.length - failed;

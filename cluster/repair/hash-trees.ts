@@ -128,6 +128,7 @@ interface Slot {
 export interface PartitionTreesParts {
   readonly runtime: Runtime;
   readonly index: KeyHashIndex;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -235,6 +236,8 @@ export class PartitionTrees {
     const slot = this.#findSlot(position);
     const { tree, growing } = slot;
     if (after !== NO_HASH) slot.puts++;
+    // Two bugs planted to test the simulator: a tree that is being built misses the change, and
+    // a replaced hash stays in its leaf's sum.
     if (growing !== undefined && !this.#isPlanted("entropy-growth-forgets")) {
       growing.change(position, before, after);
     }

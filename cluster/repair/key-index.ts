@@ -443,6 +443,7 @@ export class IndexBuild {
       });
       this.#frontier = keys.at(-1);
       this.#isDone = keys.length < SLICE_KEYS;
+      // The planted bug ignores the keys that were written during the scan.
       if (!runtime.probes.isPlanted("entropy-build-forgets")) {
         for (const key of [...this.#touched.values()]) if (this.covers(key)) markDirty(key);
       }
@@ -534,6 +535,7 @@ export class DirtyKeys {
         await this.#correctEntry(keyString);
       } catch (error) {
         if (!(error instanceof EngineError)) throw error;
+        // Counts the failed reads of dirty keys.
         this.#parts.runtime.probes.mark("a key in doubt could not be read");
         await pause(this.#parts.runtime, RETRY_MS);
       }

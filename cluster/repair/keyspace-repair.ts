@@ -27,6 +27,7 @@ export interface KeyspaceRepairParts {
   readonly epoch: () => number;
   /** The open data engine, whose lock keeps other processes out of `dir`. */
   readonly data: Engine;
+  /** Tracks whether this replica has all its data, or must be rebuilt. */
   readonly completeness: Completeness;
   /** The folder in which the index's subfolder is created. */
   readonly dir: string;
@@ -34,10 +35,12 @@ export interface KeyspaceRepairParts {
   readonly openEngine: (dir: string) => Promise<Engine>;
   /** Shared by all background transfers of the node. */
   readonly budget: ByteBudget;
+  /** How long a difference between replicas must persist before anti-entropy repairs it. */
   readonly confirmMs: number | undefined;
   /** The longest time for which any message can be in flight. */
   readonly graceMs: number;
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   readonly onEvent: (event: AntiEntropyEvent) => void;
 }
@@ -58,6 +61,7 @@ export class KeyspaceRepair {
   readonly #engine: Engine;
   #topology: Topology;
   #antiEntropy: AntiEntropy | undefined;
+  /** Confirms this node's tombstones before their garbage collection, and removes keys. */
   #witness: Witness | undefined;
 
   private constructor(parts: KeyspaceRepairParts, folder: IndexFolder, engine: Engine) {
@@ -112,9 +116,12 @@ export class KeyspaceRepair {
       send,
       watch,
       witness,
+      // Both sides of a comparison must have the same ring epoch and replication rule.
       getPlanId: () => ({ epoch: epoch(), rule }),
       getCompleteness: () => completeness.getReportedState(),
+      // A founder is one of the initial nodes of a new cluster.
       onFounder: (node) => completeness.noteFounder(node),
+      // The maximum time between reading versions and sending them.
       dataMs: graceMs / 2,
       onEvent: (event) => {
         const { keysFetched, keysPushed } = event;

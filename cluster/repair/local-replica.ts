@@ -31,7 +31,10 @@ export interface LocalReplica {
   readonly getCompleteness?: () => CompletenessState;
   /** Called when a request shows that its sender is `founding` a new cluster (rebuild.ts). */
   readonly onFounder?: (node: NodeId) => void;
-  /** If undefined, this node confirms no tombstones, which prevents their removal on all nodes. */
+  /**
+   * Confirms and removes tombstones for their garbage collection (reaper.ts). If undefined, this
+   * node confirms no tombstones, which prevents their removal on all nodes.
+   */
   readonly witness?: Pick<Witness, "survey" | "drop">;
 }
 

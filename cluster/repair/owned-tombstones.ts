@@ -1,7 +1,8 @@
 // Tracks the tombstones of one keyspace that this node is responsible for removing (reaper.ts):
 // those in partitions for which it is the first replica. Every delete is reported here, so the
 // store never has to be searched for deleted keys. After a restart, or after a queue overflowed,
-// the key index is scanned once, one partition at a time.
+// the key index is scanned once, one partition at a time. Before a tombstone is removed, two
+// surveys query all nodes to confirm that none has an older version of its key.
 //
 // Invariants:
 //  I1. Every deleted key in these partitions is in one of the two queues, is being surveyed, or is
@@ -19,7 +20,10 @@ import type { Tombstone } from "./witness.ts";
 /** The capacity of each of the two queues. */
 const BYTES_MAX = 32 * 1024 * 1024;
 
-/** The term in which each node confirmed the tombstones. witness.ts explains terms. */
+/**
+ * The term in which each node confirmed the tombstones. A node's term changes whenever it may have
+ * held an older version of a key since its last confirmation (witness.ts).
+ */
 export type WitnessTerms = ReadonlyMap<NodeId, number>;
 
 /** Deleted keys of one partition. */

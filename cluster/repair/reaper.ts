@@ -188,6 +188,8 @@ export class Reaper {
     due: DeletedKeys,
     isLast: boolean,
   ): Promise<Survey | undefined> {
+    // Bugs planted to test the simulator, in order: skip the second survey; survey no other node;
+    // survey only the replicas; survey only the members that are up.
     if (due.terms !== undefined && this.#isPlanted("reap-whatever-is-there")) {
       return { confirmed: { ...due, terms: due.terms }, unconfirmed: { ...due, tombstones: [] } };
     }

@@ -28,8 +28,8 @@ export class RebuildProgress {
    */
   readonly waitedMs: number;
   /**
-   * The nodes that have reported being `founding` members of a new cluster, since the data loss or
-   * since the store was created.
+   * The nodes that have reported being initial members of a new cluster (the state `founding`),
+   * since the data loss or since the store was created.
    */
   readonly founders: Set<NodeId>;
   /** Whether another node's response has shown that the cluster is not new. */

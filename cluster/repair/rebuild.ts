@@ -14,7 +14,7 @@
 // A coordinator may still count a write that this replica acknowledged just before its disk was
 // lost, and may deliver that write to the other replicas after they were pulled from. No write
 // takes longer than LONGEST_WRITE_MS, so a pull counts only if it began at least that long after
-// the loss. In a large store, even the first pull does.
+// the loss. In a large store, the initial copy alone takes that long.
 //
 // In a new cluster no data has been lost, so there is no need to wait. The initial nodes of a new
 // cluster are called founders, and report the state `founding` in their responses and requests. A
@@ -69,7 +69,10 @@ interface RebuildDeps {
 
 /** The rebuild state of one partition. */
 interface PartitionState extends HeldPartition {
-  /** The nodes that the partition was pulled from, with the state that each one reported. */
+  /**
+   * The nodes that the partition was pulled from, with the state that each one reported. The state
+   * `whole` means complete; `rebuilding` and `salvaged` mean incomplete (completeness.ts).
+   */
   readonly pulledFrom: Map<NodeId, CompletenessState>;
   /** The source nodes that reported `founding` at some point, even if they are complete by now. */
   readonly founders: Set<NodeId>;
@@ -162,6 +165,7 @@ export class Rebuild {
     const { completeness } = repair;
     if (!isUp(node)) return "timeout";
     const isSettled = runtime.clock.nowMs() >= this.#writesSettledMs;
+    // `end` is the outcome of the pull, and `theirs` is the source's completeness state.
     const { end, theirs, keysFetched, dataBytes } = await repair.antiEntropy.compare(
       "pull",
       node,
@@ -203,6 +207,7 @@ export class Rebuild {
     const { dc, others, pulledFrom } = state;
     if (state.isResumed) return false;
     if (hasEnoughCompleteSources(dc, others, pulledFrom)) return true;
+    // The planted bug accepts a single source as enough.
     if (pulledFrom.size > 0 && this.#deps.runtime.probes.isPlanted("rebuilt-from-one")) return true;
     const { repair, runtime } = this.#deps;
     if (repair.completeness.hasDamagedStores) return false;
@@ -363,6 +368,7 @@ export async function salvageStores(
   isCancelled: () => boolean,
 ): Promise<boolean> {
   const { runtime, corruptDirs } = deps;
+  // The planted bug discards the readable records of the corrupt stores.
   if (runtime.probes.isPlanted("sound-keys-given-up")) return true;
   try {
     for (const dir of corruptDirs) if (!(await salvageStore(deps, dir, isCancelled))) return false;

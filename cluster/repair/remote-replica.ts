@@ -96,6 +96,7 @@ export class RemoteReplica {
     const header = { kind, number, plan: this.#plan, partition: this.partition };
     const request = { ...header, ...fields } as unknown as RepairRequest;
     const { answer: response, bytes } = await this.#requests.request(this.node, request);
+    // These requests only find differences; "look" fetches the hashes of keys at given positions.
     if (kind === "sums" || kind === "list" || kind === "look") this.counts.treeBytes += bytes;
     else this.counts.dataBytes += bytes;
     if (response.kind === "sumsAnswer") this.#peerCompleteness = response.completeness;

@@ -244,7 +244,10 @@ const repairMessage = oneOfKinds("an anti-entropy message", {
   /** `failed` is the number of keys that could not be removed. */
   dropAnswer: [24, { number: integer, failed: integer }],
 
-  /** The request was refused. The comparison ends with the same reason (events.ts). */
+  /**
+   * The request was refused. The comparison ends with the same reason (events.ts). `other-plan`
+   * means that the two nodes have different rings or replication rules.
+   */
   refused: [
     32,
     {

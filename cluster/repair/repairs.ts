@@ -1,5 +1,5 @@
 // The entry point to repair on one node: it holds the settings, the keyspaces, and the schedule
-// that all their comparisons share.
+// that all their anti-entropy comparisons between replicas share.
 //
 // The files in this folder:
 //
@@ -31,9 +31,10 @@ export interface AntiEntropySettings {
    */
   readonly longestWriteMs?: number;
   /**
-   * The time between the two surveys that precede the removal of a tombstone. No message may be in
-   * flight for longer than this. A write that a client may retry for more than half of this time is
-   * therefore rejected; the other half allows for delayed messages. Default: 600,000.
+   * The time between the two surveys, in which all nodes confirm a tombstone before its removal. No
+   * message may be in flight for longer than this. A write that a client may retry for more than
+   * half of this time is therefore rejected; the other half allows for delayed messages. Default:
+   * 600,000.
    */
   readonly graceMs?: number;
   /** Limits the rate at which stores are read to detect corruption. */

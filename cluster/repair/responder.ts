@@ -56,6 +56,7 @@ export class Responder {
     }
     budget.charge(bytes);
     const reason = this.#findRefusalReason(request);
+    // An empty list signals that the sender is a founder: an initial node of a new cluster.
     const isFounder = request.kind === "sums" && request.nodes.length === 0;
     if (isFounder && reason === undefined) this.#deps.local.onFounder?.(from);
     if (reason !== undefined) this.#send(from, { kind: "refused", number, reason });
@@ -69,7 +70,10 @@ export class Responder {
     send(to, payload);
   }
 
-  /** Returns the reason for refusing the request, or undefined if it can be served (I1). */
+  /**
+   * Returns the reason for refusing the request, or undefined if it can be served (I1). The
+   * request's `plan` identifies the sender's ring and replication rule.
+   */
   #findRefusalReason({ plan, partition }: RepairRequest): "other-plan" | "not-ready" | undefined {
     const { index, getPlanId } = this.#deps.local;
     const { epoch, rule } = getPlanId();
@@ -108,6 +112,7 @@ export class Responder {
     const tree = this.#deps.local.index.treeOf(partition)!;
     if (level > tree.level) return { kind: "refused", number, reason: "not-ready" };
     const sums = nodes.map((node) => tree.sumOf(level, node));
+    // The state "whole" means that the replica has all its data.
     const completeness = this.#deps.local.getCompleteness?.() ?? "whole";
     return { kind: "sumsAnswer", number, level: tree.level, keys: tree.keys, completeness, sums };
   }
@@ -164,6 +169,7 @@ export class Responder {
     return { kind: "pageAnswer", number, end: listed.end, entries };
   }
 
+  /** Confirms tombstones (`survey`) or removes them (`drop`), for their garbage collection. */
   async #handleSurveyOrDrop(request: RepairRequest<"survey" | "drop">): Promise<RepairReply> {
     const { witness, getCompleteness: completeness } = this.#deps.local;
     const { number } = request;

@@ -32,6 +32,7 @@ export interface ScheduledKeyspace {
   readonly partitions: () => readonly Partition[];
   /** Returns all current and pending replicas of the partition. */
   readonly getReplicas: (partition: Partition) => readonly NodeId[];
+  /** Compares the partition with the peer's replica, and repairs both sides. */
   readonly exchange: (peer: NodeId, partition: Partition) => Promise<ComparisonReport>;
 }
 

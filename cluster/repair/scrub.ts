@@ -336,6 +336,7 @@ export class Scrubber {
       // Mark the store as incomplete first, so that other replicas serve reads from now on.
       completeness.markLost();
       if (finding.kind === "malformed") await replica.discard(finding.key);
+      // Marks the key as dirty, so that its index entry is recomputed from the store.
       index.doubt(finding.key);
     } finally {
       onLost();

@@ -27,7 +27,11 @@ import {
   replaceFile,
 } from "../../engines/storage/folder.ts";
 
-/** These file names and texts are part of the on-disk format. */
+/**
+ * These file names and texts are part of the on-disk format. The first text says that the replica
+ * is complete, and without the marker copies data from other replicas. The second says that the
+ * replica has been complete at some point.
+ */
 const DATA = "data";
 const COMPLETE_MARKER = "WHOLE";
 const COMPLETE_MARKER_TEXT =

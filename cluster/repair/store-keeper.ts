@@ -268,6 +268,7 @@ export class WatchedEngine implements Engine {
     this.durability = engine.durability;
   }
 
+  /** Whether a write is visible to reads as soon as the call returns, before it is committed. */
   get showsWrites(): boolean {
     return this.#engine.showsWrites === true;
   }

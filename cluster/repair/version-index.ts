@@ -225,7 +225,7 @@ export class VersionIndex {
     const mayBeUncommitted = this.#uncommitted.mayContain(position);
     if (written !== undefined) this.#uncommitted.add(position, key, written);
     if (!this.#covers(key) || this.#dirtyKeys.recordWriteIfDirty(key)) return;
-    const newHash = this.#hashOf(key, after);
+    const newHash = this.#computeHash(key, after);
     const oldHash = mayBeUncommitted ? undefined : this.#tryComputeRecordHash(key, before);
     if (oldHash === undefined) this.#replace(position, key, newHash);
     else this.#apply(position, key, oldHash, newHash);
@@ -261,7 +261,7 @@ export class VersionIndex {
   }
 
   /** Computes the hash of a record, or NO_HASH if there is no record. */
-  #hashOf(key: Uint8Array, record: Uint8Array | undefined): number {
+  #computeHash(key: Uint8Array, record: Uint8Array | undefined): number {
     return record === undefined ? NO_HASH : this.#applyPlantedBug(computeRecordHash(key, record));
   }
 

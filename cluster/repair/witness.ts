@@ -1,5 +1,6 @@
-// The responding side of tombstone removal (reaper.ts): confirms tombstones in surveys, and removes
-// them on request.
+// The responding side of tombstone removal (reaper.ts): confirms tombstones, and removes them on
+// request. Every node must confirm a tombstone in two queries, called surveys, before it is
+// removed.
 //
 // Invariants:
 //  I1. Each response carries a term: a number that changes whenever this node can no longer rule
@@ -100,6 +101,7 @@ export class Witness {
    */
   async drop(tombstones: readonly Tombstone[]): Promise<number> {
     const { replica, runtime } = this.#deps;
+    // The planted bug removes the key's versions without checking their hash (I3).
     const isBugPlanted = runtime.probes.isPlanted("reap-whatever-is-there");
     const results = await Promise.allSettled(
       tombstones.map(async ({ key, hash }) => {

@@ -31,13 +31,15 @@ export interface HintCounters {
   /** Writes for which no hint was stored because a limit had been reached. */
   readonly refused: number;
   /**
-   * The size of the pending hints: their names, plus versions that are stored only for their sake.
+   * The size of the pending hints: their names (target, keyspace and key), plus the versions that
+   * are stored only for their sake.
    */
   readonly bytes: number;
 }
 
 export interface StoredHint {
   readonly sinceMs: number;
+  /** The size of the versions that this node stores only for the sake of the hint. */
   copyBytes: number;
   /** A sequence number that changes each time a hint is stored for the key. */
   sequence: number;

@@ -201,12 +201,12 @@ export class Coordinator implements ReadListener, WriteListener {
     checkKey(local.keyspace, key);
     const vnode = local.topology.vnodeOf(key);
     const contacts = this.#contacts.getReadContacts(local.topology, vnode);
-    const need = this.#computeRequirement(local, consistency, "read");
+    const requirement = this.#computeRequirement(local, consistency, "read");
     const deadlineMs = this.#computeDeadlineMs(message);
     const parts = {
       key,
       contacts,
-      requirement: need,
+      requirement,
       mode,
       deadlineMs,
       listener: this,
@@ -245,7 +245,7 @@ export class Coordinator implements ReadListener, WriteListener {
     const { keys, consistency, mode } = message;
     checkKeyCount(keys.length);
     for (const key of keys) checkKey(local.keyspace, key);
-    const need = this.#computeRequirement(local, consistency, "read");
+    const requirement = this.#computeRequirement(local, consistency, "read");
     const deadlineMs = this.#computeDeadlineMs(message);
     const done = (collector: MultiGetCollector): void => {
       this.#limit.leave();
@@ -259,7 +259,7 @@ export class Coordinator implements ReadListener, WriteListener {
       const parts = {
         key,
         contacts,
-        requirement: need,
+        requirement,
         mode,
         deadlineMs,
         listener,
@@ -350,8 +350,8 @@ export class Coordinator implements ReadListener, WriteListener {
         ? []
         : topology.contactsOf(vnode).filter(({ role }) => role === "pending");
     const context = { keyspace, topology, localDc: this.#node.dc, operation, pending };
-    const need = computeQuorumRequirement(consistency, context);
-    return applyPlantedQuorumBugs(need, operation, pending, this.#node.runtime.probes);
+    const requirement = computeQuorumRequirement(consistency, context);
+    return applyPlantedQuorumBugs(requirement, operation, pending, this.#node.runtime.probes);
   }
 
   #computeDeadlineMs({ timeoutMs }: ClientMessage, maxMs = Number.POSITIVE_INFINITY): number {
@@ -510,6 +510,7 @@ export class ClientResponder {
   }
 }
 
+/** An error's `fate` states whether the request may have taken effect. */
 function toWireError({ code, message, fate }: ClusterError): NonNullable<AnswerMessage["error"]> {
   return { code, text: message, fate };
 }

@@ -66,7 +66,7 @@ class Incarnation {
 
 class Sender {
   /** The sender's incarnations, newest first. */
-  readonly runs: Incarnation[] = [];
+  readonly incarnations: Incarnation[] = [];
   lastSeen = 0;
 }
 
@@ -101,13 +101,13 @@ export class DuplicateFilter<Id extends string | number> {
   }
 
   #findIncarnation(from: Id, word: number): Incarnation {
-    const { runs } = this.#touchSender(from);
-    for (let i = 0; i < runs.length; i++) {
-      const incarnation = runs[i]!;
+    const { incarnations } = this.#touchSender(from);
+    for (let i = 0; i < incarnations.length; i++) {
+      const incarnation = incarnations[i]!;
       if (Math.abs(word - incarnation.highest) < this.#gapWords) return incarnation;
     }
     const incarnation = new Incarnation(this.#words, word);
-    if (runs.unshift(incarnation) > INCARNATIONS_MAX) runs.pop();
+    if (incarnations.unshift(incarnation) > INCARNATIONS_MAX) incarnations.pop();
     return incarnation;
   }
 

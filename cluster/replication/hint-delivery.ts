@@ -88,6 +88,7 @@ export class HintDelivery {
       } catch (error) {
         // If the store is failing now, a later round retries.
         if (!(error instanceof EngineError)) throw error;
+        // The probe counts the delivery rounds that ended with an engine error.
         runtime.probes.mark("a hand-back met a failing store");
       } finally {
         this.#running.delete(target);
@@ -173,6 +174,7 @@ class Round {
       if (isEarlyRemovalPlanted && self.hints.remove(hint, "delivered"))
         await self.hints.erase(hint);
       if (isUp && (await this.#sendVersions([this.#target], contacts, hint, versions))) {
+        // The probe counts the hints that were delivered to their target.
         if (versions !== undefined) self.runtime.probes.mark("a hint was handed back");
         await this.#finishHint(local, hint, versions, "delivered");
       } else if (hint.isOverdue) {
@@ -215,6 +217,7 @@ class Round {
     const remote = others.filter((node) => node !== runtime.nodeId);
     const up = remote.filter((node) => liveness.isUp(node));
     const isOwner = remote.length < others.length;
+    // The planted bug expires a hint without sending its versions to the other owners.
     const isLoneExpiryPlanted = runtime.probes.isPlanted("hint-expired-alone");
     // If the key has no other owner, the copy on this node may be the only one left.
     const canExpire = others.length > 0 && (isOwner || up.length === remote.length);
@@ -270,10 +273,12 @@ class Round {
     };
     if (versions !== undefined && !isOwner()) {
       const canDrop = (stored: Uint8Array): boolean => {
+        // The planted bug removes the local copy without the checks below.
         if (runtime.probes.isPlanted("copy-given-up-early")) return true;
         return !hints.hasHintForKey(hint) && !isOwner() && Buffer.compare(stored, versions) === 0;
       };
       local.onDroppingCopy(hint.key);
+      // The probe counts the local copies that were removed.
       if (await local.replica.drop(hint.key, canDrop)) runtime.probes.mark("a copy was given up");
     }
     await hints.erase(hint);

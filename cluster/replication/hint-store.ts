@@ -101,6 +101,7 @@ export class HintStore {
       }
     } catch (error) {
       if (!(error instanceof EngineError)) throw error;
+      // Counts the failed attempts to restore the hints to a new engine.
       probes.mark("hints could not be written again");
     }
   }
@@ -237,7 +238,9 @@ export class HintStore {
 export interface HintLimits {
   /** The maximum number of hinted keys. Each takes about 150 bytes of memory. */
   readonly countMax: number;
-  /** The maximum total size of the hints' names and versions, in bytes. */
+  /**
+   * The maximum total size of the hints' names (target, keyspace and key) and versions, in bytes.
+   */
   readonly bytesMax: number;
   /** The hint window in ms. After it, a hinted write is sent to the key's other owners instead. */
   readonly windowMs: number;

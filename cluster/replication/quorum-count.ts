@@ -44,7 +44,9 @@ interface RequirementContext {
   /** The data centre of the coordinator. */
   readonly localDc: string;
   readonly operation: "read" | "write";
-  /** The pending nodes of the key. */
+  /**
+   * The pending nodes of the key: future replicas, which receive its writes during a ring change.
+   */
   readonly pending: readonly Contact[];
 }
 

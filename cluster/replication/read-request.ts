@@ -333,7 +333,10 @@ export class ReadRequest implements OpenRequest {
     this.#advance();
   }
 
-  /** With fan-out `r`, contacts one more replica, preferably in the given data centre. */
+  /**
+   * With fan-out `r` (only as many replicas as required, rather than all), contacts one more
+   * replica, preferably in the given data centre.
+   */
   #contactAnother(centre: string): boolean {
     const next = this.#responses.findUncontacted(this.parts.contacts, centre);
     if (next === undefined) return false;
@@ -566,6 +569,7 @@ class FirstResponders {
     if (this.#indexes.every((i) => this.#responses.hasVersions(i) || fullResponses.hasFailed(i)))
       return false;
     if (clock.nowMs() < this.#waitUntilMs) return true;
+    // Counts the reads that stopped waiting for the versions of a first responder.
     probes.mark("a read went on without versions that it knew of");
     return false;
   }

@@ -86,12 +86,15 @@ export class ReplicaService {
       return;
     }
     const failure = completeness.isComplete ? Status.failed : Status.rebuilding;
+    // The planted bug reports an unreadable key as absent.
     const isBugPlanted = this.#node.runtime.probes.isPlanted("damage-is-nothing");
     this.#sendReadResponse(from, message, isBugPlanted ? Status.ok : failure, undefined);
   }
 
+  /** Creates the version for a client's write. `standsInFor` is set if this node is a fallback. */
   coordinate(from: NodeId, message: CoordinateMessage): void {
     const { probes, random } = this.#node.runtime;
+    // The planted bug creates a second version for a duplicate request.
     const isDoubleWritePlanted = probes.isPlanted("mint-twice");
     if (this.#duplicates.isDuplicate(from, message.number) && !isDoubleWritePlanted) return;
     const { number, key, value, standsInFor } = message;
@@ -139,6 +142,7 @@ export class ReplicaService {
     }
     mergeLocal(this.#node, local, { key, versions, standsInFor }, (status) => {
       this.#limit.leave(bytes);
+      // The planted bug acknowledges a merge that failed.
       respond(this.#node.runtime.probes.isPlanted("failure-is-done") ? Status.ok : status);
     });
   }

@@ -156,6 +156,7 @@ export function mergeLocal(
     const hint = { target: standsInFor, keyspace: local.keyspace.name, key };
     const merge = (): MaybePromise<void> => local.replica.merge(key, versions);
     if (storeAsFallback(self, hint, versions.length, merge, finished, onError)) return;
+    // The planted bug acknowledges the write although its hint was refused.
     const isBugPlanted = self.runtime.probes.isPlanted("hint-refusal-is-done");
     done(isBugPlanted ? Status.ok : Status.overloaded);
     return;
@@ -288,9 +289,12 @@ export class Replica {
       result = versions.coordinate(stored, write);
       if (result.outcome === "refused") return undefined;
       if (result.outcome === "duplicate") {
+        // Counts the retries whose write was already stored.
         probes.mark("a retry met its own write");
         return undefined;
       }
+      // Counts the writes for which this node started a new actor epoch in the key's version
+      // vector.
       if (result.usedNewEpoch) probes.mark("a key took an epoch");
       return result.record;
     });
@@ -311,6 +315,7 @@ export class Replica {
     if (probes.isPlanted("tombstones-dropped") && isDeleted(policy, received)) return undefined;
     return this.#change(key, (stored) => {
       const result = versions.apply(stored, received, clock.wallMs());
+      // Counts the merges which show that this node has lost versions that it had created.
       if (result.hadLostEvents) probes.mark("a replica had forgotten its own events");
       if (!result.isChanged && !probes.isPlanted("merge-overwrites")) return undefined;
       return probes.isPlanted("merge-overwrites") ? Buffer.concat([ZERO, received]) : result.record;

@@ -258,7 +258,10 @@ export function createNodeLimits({
   };
 }
 
-/** The longest acceptable queuing delay for one event-loop tick. A request waits for several. */
+/**
+ * The longest acceptable queuing delay of one message. A request involves several messages, and so
+ * several such delays.
+ */
 const TARGET_DELAY_MS = 200;
 const WINDOW_MS = 100;
 const ACTIVE_MIN = 64;

@@ -90,6 +90,7 @@ export async function scanPage(
         found.push({ ...response, node, isPrimary });
         return;
       }
+      // Counts the nodes whose vnodes had to be scanned on other replicas.
       self.runtime.probes.mark("a scan went around a node");
       failed.set(node, response.status);
       retryVnodes.push(...nodeVnodes);
@@ -308,6 +309,7 @@ function mergeParts(
   { limit }: Pick<ScanMessage, "limit">,
   probes: NodeProbes,
 ): Omit<ScanPage, "answeredBy"> {
+  // The planted bug lets the page continue past the end of a truncated response.
   const end = parts
     .filter(({ hasMore }) => hasMore && !probes.isPlanted("scan-beyond-parts"))
     .map(({ keys }) => keys.at(-1)!)
@@ -376,6 +378,7 @@ function mergeKey(
     positions[part] = position + 1;
     const encoded = versions[position]!;
     if (merged === undefined) merged = encoded;
+    // The planted bug uses the first replica's versions without merging the others.
     else if (probes.isPlanted("scan-first-set")) return;
     else if (Buffer.compare(merged, encoded) !== 0) {
       merged = policy.encode(policy.merge(policy.decode(merged), policy.decode(encoded)));

@@ -79,7 +79,8 @@ export class Topology {
   }
 
   /**
-   * Returns all other nodes that own a vnode, in the order in which they would act as fallbacks.
+   * Returns the other nodes of the ring, in the order in which they would act as fallbacks for this
+   * vnode. Nodes that own no vnode are omitted.
    */
   fallbacks(vnode: number): readonly NodeId[] {
     const cached = this.#fallbacks[vnode];
@@ -139,7 +140,8 @@ export function topologyOf(ownership: Ownership, keyspace: Keyspace): Topology {
   if (writes === undefined) return new Topology(reads, keyspace);
   const ring = refineRing(reads, writes.tokens);
   const lists = new PreferenceLists(refineRing(writes, reads.tokens), keyspace.replicas);
-  // From the `switch` step on, nodes that are gone serve no reads, so they need no writes either.
+  // From the `switch` step of a ring change on, permanently lost nodes (`gone`) serve no reads, so
+  // they need no writes either.
   const gone = new Set(ownership.step === "switch" ? ownership.change!.gone : []);
   const pending = (vnode: number): readonly NodeId[] => {
     const { nodes } = lists.at(vnode);
@@ -216,6 +218,7 @@ export class ContactLists {
     const up = primaries.filter(({ node }) => this.#isUp(node));
     const down = primaries.filter((contact) => !up.includes(contact)).map(({ node }) => node);
     const isStrict = topology.keyspace.quorum === "strict";
+    // The planted bug uses fallback nodes even with a strict quorum.
     const isBugPlanted = this.#node.runtime.probes.isPlanted("stand-ins-in-strict");
     if (isStrict && !isBugPlanted) return { contacts: up, down };
     const list = { nodes: primaries.map(({ node }) => node), missing: NONE };

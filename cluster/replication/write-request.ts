@@ -107,6 +107,7 @@ export class WriteRequest implements OpenRequest {
     const { runtime, requests } = this.#node;
     if (this.#count.state === "impossible") {
       this.#phase = Phase.closed;
+      // The planted bug stores a write although the client is notified that it was rejected.
       if (runtime.probes.isPlanted("refused-is-written")) {
         coordinateLocal(
           this.#node,
@@ -297,6 +298,7 @@ export class WriteRequest implements OpenRequest {
     }
     if (this.#phase === Phase.replicating) {
       this.#hintUnacknowledged();
+      // The planted bug counts hints towards the quorum, so that a timed-out write succeeds.
       if (this.#node.runtime.probes.isPlanted("hints-count")) {
         this.#finish();
         this.#close();

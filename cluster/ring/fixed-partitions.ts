@@ -224,8 +224,11 @@ function interleaveCentres(size: number, targets: Int32Array): Int32Array {
 }
 
 interface SlotCounts {
+  /** The current number of slots of each data centre. */
   readonly counts: Int32Array;
+  /** The number of its previous slots that each node still holds. */
   readonly held: Int32Array;
+  /** The number of slots that each data centre should have. */
   readonly targets: Int32Array;
 }
 

@@ -59,10 +59,10 @@ export class PreferenceLists {
 interface CentreWalkState {
   readonly name: string;
   /** The number of replicas that the rule requires in this data centre. */
-  readonly asked: number;
+  readonly required: number;
   /** The number of nodes in the data centre that own a vnode. */
   nodes: number;
-  racks: number;
+  racks: number /** The number of nodes that the current walk has selected. */;
   taken: number;
   racksTaken: number;
   readonly deferred: number[];
@@ -92,7 +92,7 @@ export class PlacementWalk {
       const required = Object.hasOwn(rule, name) ? rule[name]! : 0;
       this.#centres.push({
         name,
-        asked: required,
+        required,
         nodes: 0,
         racks: 0,
         taken: 0,
@@ -119,8 +119,8 @@ export class PlacementWalk {
   /** Returns the missing replicas. They depend only on the nodes, so they apply to every list. */
   missing(): readonly MissingReplicas[] {
     return this.#centres
-      .filter(({ asked: required, nodes }) => required > nodes)
-      .map(({ name, asked: required, nodes }) => ({ dc: name, replicas: required - nodes }));
+      .filter(({ required, nodes }) => required > nodes)
+      .map(({ name, required, nodes }) => ({ dc: name, replicas: required - nodes }));
   }
 
   /** Returns the preference list of a vnode, as indices into `ring.nodes`. */
@@ -132,7 +132,7 @@ export class PlacementWalk {
       centre.taken = 0;
       centre.racksTaken = 0;
       centre.deferred.length = 0;
-      listLength += Math.min(centre.asked, centre.nodes);
+      listLength += Math.min(centre.required, centre.nodes);
     }
     const list: number[] = [];
     for (let steps = 0; list.length < listLength && steps < owners.length; steps++) {
@@ -146,7 +146,7 @@ export class PlacementWalk {
 
   #visit(node: number, list: number[]): void {
     const centre = this.#centres[this.#centreByNode[node]!]!;
-    if (centre.taken >= centre.asked) return;
+    if (centre.taken >= centre.required) return;
     const rack = this.#rackByNode[node]!;
     const isNewRack = this.#rackTaken[rack] !== this.#walks;
     if (!isNewRack && centre.racksTaken < centre.racks) {
@@ -159,7 +159,7 @@ export class PlacementWalk {
     this.#rackTaken[rack] = this.#walks;
     if (++centre.racksTaken < centre.racks) return;
     for (const deferredNode of centre.deferred) {
-      if (centre.taken >= centre.asked) return;
+      if (centre.taken >= centre.required) return;
       list.push(deferredNode);
       centre.taken++;
     }

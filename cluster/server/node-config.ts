@@ -61,6 +61,7 @@ const keyspace = z
       .describe(
         "With sloppy, fallback nodes replace replicas that are down, and reads may be stale.",
       ),
+    /** `group`: synced to disk by a group commit. `os`: passed to the OS, but not synced. */
     durability: z
       .enum(DURABILITIES)
       .exactOptional()
@@ -205,13 +206,20 @@ export const nodeConfigSchema = z
       ),
     autoscale: z
       .strictObject({
+        /** The minimum and maximum number of nodes in each data centre. */
         min: count,
         max: count,
+        /** The target request rate for a node of capacity 1. */
         requestsPerSecond: z.number().positive().exactOptional(),
+        /** The target data size for a node of capacity 1. */
         storedBytes: z.number().positive().exactOptional(),
+        /** The time between two evaluations of the load. */
         intervalMs: z.number().positive().exactOptional(),
+        /** The window over which requests are counted. */
         smoothingMs: z.number().positive().exactOptional(),
+        /** A node is removed after it has been unneeded for this long. */
         coolDownMs: z.number().positive().exactOptional(),
+        /** Reports scaling decisions without carrying them out. */
         isDryRun: z.boolean().exactOptional(),
       })
       .exactOptional()

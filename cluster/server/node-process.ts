@@ -93,6 +93,7 @@ export class NodeProcess {
       dial: createDialler(credentials, secrets),
       self,
       onRefused: (other, why) => warn(`${other}: ${why}`),
+      // The handshake response, which gives a client the ring and the keyspaces.
       welcome: (isReadOnly) => {
         const { ownership } = this.node;
         return encodeWelcome({ ownership, keyspaces: this.#keyspaces, isReadOnly });
@@ -199,6 +200,7 @@ export class NodeProcess {
     const isUserKeyspace = this.#keyspaces.some((keyspace) => keyspace.name === name);
     const settings = isUserKeyspace ? engineSettings : {};
     const options = { dir, durability, cacheBytes, settings, scratch };
+    // Group the writes of one event-loop tick, and spread maintenance out to avoid long pauses.
     const servingOptions = { writeGrouping: "tick", spreadsWork: true } as const;
     const opened = await engine.open(completeOptions({ ...options, ...servingOptions }));
     if (isUserKeyspace) this.#engines.set(name, opened);
@@ -246,6 +248,7 @@ function buildNodeOptions(
   seeds: readonly NodeId[],
 ): Omit<NodeParts, "openEngine"> {
   const { config, provider, onEvent, onFailure, ringRandom, warn } = parts;
+  // `upkeepBytesPerSecond` limits the bandwidth of hint delivery, repair and transfers.
   const { cluster, dir, nodes, requestsMax, requestBytesMax, upkeepBytesPerSecond } = config;
   const { antiEntropySeconds, hintWindowSeconds, autoscale, failureDetector } = config;
   if (autoscale !== undefined && provider === undefined) {
@@ -275,9 +278,10 @@ function buildNodeOptions(
 }
 
 /**
- * Returns the seeds that this node joins through. Founding nodes need none: they have each other's
- * addresses in their settings, and connect on demand. A joining node retries until at least one
- * seed responds; if no seed accepts it and one refuses it, startup fails.
+ * Returns the seeds that this node joins through. Founding nodes, the cluster's initial members,
+ * need none: they have each other's addresses in their settings, and connect on demand. A joining
+ * node retries until at least one seed responds; if no seed accepts it and one refuses it, startup
+ * fails.
  */
 async function connectToSeeds(
   parts: NodeProcessOptions,

@@ -1,7 +1,8 @@
-// This file defines the encoding of a version set, as engines store it and replicas send it;
-// the encoding of a context, as clients receive it (`Context`); and the hash of a set, by which
-// replicas compare their sets. Numbers (varints) and node names are encoded as in wire/bytes.ts.
-// The terms actor, event and slot are defined in dvv-set.ts.
+// This file defines the encoding of a version set, as engines store it and replicas send it; the
+// encoding of a context, as clients receive it (`Context`); and the hash of a set, by which
+// replicas compare their sets. Numbers (varints) and node names are encoded as in wire/bytes.ts. An
+// actor is a node in one of its epochs, an event is a write that an actor has numbered, and a slot
+// holds the version of one event (dvv-set.ts).
 //
 //   set     := policy entries                  policy: one byte, PolicyTag
 //   entries := count entry*                    in ascending order of actors
@@ -43,7 +44,7 @@ const SLOT_BYTES_MAX = 1 + 5 * 8;
 
 const writer = new ByteWriter();
 
-/** Encodes a set, which must have no anonymous values. */
+/** Encodes a set, which must have no anonymous values (values that belong to no event). */
 export function encodeSet(set: DvvSet, tag: PolicyTag): Uint8Array {
   writer.begin(9 + computeEntriesBytesMax(set.entries));
   writer.number(tag);

@@ -1,7 +1,8 @@
 // A fast path for merging: determines from the encoded bytes that an incoming set dominates the
 // stored one, so that the incoming set can be stored unchanged. This holds for nearly all writes
 // that arrive by replication. The result is the same as decoding and merging both sets
-// (dvv-set.ts), without allocating an object for each entry and slot.
+// (dvv-set.ts), without allocating an object for each entry and slot. A set has an entry for each
+// actor, with slots for that actor's newest writes (events).
 //
 // The check succeeds only for small, well-formed sets without timestamps. Otherwise the general
 // path merges the sets, and reports the error if there is one. The stored set is not dominated
@@ -100,9 +101,10 @@ const incoming = new FlatSet();
  *
  * @param tag the policy's tag, which is the first byte of its sets
  * @param storedAt the offset of the stored set in `storedBytes`
- * @param retainedRequests how many request ids a merge retains for each actor @param ownEpoch the
- * epoch under which this replica numbers its writes, 0 for none. If the incoming set has more
- * events of that epoch, this replica has lost data, which the general path handles
+ * @param retainedRequests how many request ids a merge retains for each actor
+ * @param ownEpoch the epoch under which this replica numbers its writes, 0 for none. If the
+ *        incoming set has more events of that epoch, this replica has lost data, which the general
+ *        path handles
  */
 export function isEncodedSetDominated(
   tag: PolicyTag,

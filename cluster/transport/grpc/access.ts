@@ -192,7 +192,10 @@ function formatPeerName({
  * not reading.
  */
 const CALL_WINDOW_BYTES = 4 * 1024 * 1024;
-/** Streams of frames are always read (link.ts), so they get the same window at both ends. */
+/**
+ * A frame stream is a long-lived call that carries batches of cluster messages (link.ts). It is
+ * always read, so it gets the same window at both ends.
+ */
 const FRAMES_WINDOW_BYTES = CHANNEL_OPTIONS["grpc-node.flow_control_window"];
 
 interface GrpcServerInternals {

@@ -43,6 +43,7 @@ export interface ChangeProto {
 }
 
 export interface ChangeResponse {
+  /** The fraction of the ring that changes owner; `ideal` is the smallest possible fraction. */
   readonly moved: number;
   readonly ideal: number;
   readonly warnings: readonly string[];
@@ -52,6 +53,7 @@ export interface StatusResponse {
   readonly cluster: string;
   readonly node: string;
   readonly epoch: number;
+  /** The step of the current ring change: `transfer` or `switch`; `stable` if there is none. */
   readonly step: string;
   readonly members: readonly {
     readonly id: string;
@@ -123,6 +125,7 @@ export async function getNodeStatus(
       const isUp = id === nodeId || node.liveness.isUp(id);
       return { id, address: byId.get(id) ?? "", dataCentre: dc, rack, capacity, isUp };
     }),
+    // `why` is silent, behind or busy; `says` is the remaining work that a busy node reports.
     waitsFor: waitsFor.map(({ node: awaited, why, says }) => {
       return `${awaited} is ${why}${says === undefined ? "" : `: ${says}`}`;
     }),

@@ -1,5 +1,5 @@
 // Connects a client to a cluster of processes. One node's address is enough: the client discovers
-// the other nodes from it.
+// the other nodes from it. The runtime's `turns` schedules callbacks on the event loop.
 
 import { type ChannelCredentials, credentials as grpcCredentials } from "@grpc/grpc-js";
 import type { ClientOptions, ClientRuntime } from "../../client/options.ts";

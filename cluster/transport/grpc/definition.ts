@@ -75,6 +75,7 @@ export interface NodeAddress {
 /** The fields of a frame other than datagrams and credit. */
 export interface FrameFields {
   readonly addresses: readonly NodeAddress[];
+  /** A node's first message to a client: the ring and the keyspaces, as JSON. */
   readonly welcome: string;
 }
 
@@ -94,6 +95,7 @@ export function decodeFields(frame: Uint8Array): FrameFields {
 /** The service `Peer`, with frames as bytes, which link.ts encodes and decodes. */
 export const PEER_SERVICE = {
   Link: withRawFrames(linkMethod),
+  // A single replica request as a unary call (unary-network.ts).
   Ask: withRawFrames(service.Ask as FrameMethod),
 } as const;
 
@@ -199,6 +201,7 @@ export interface OperationResultProto {
   readonly failure?: {
     readonly code: string;
     readonly message: string;
+    /** Whether a failed write may have taken effect. */
     readonly mayBeDone: boolean;
   };
   readonly get?: GetResponse;

@@ -198,7 +198,8 @@ const WRITES: ReadonlySet<number | undefined> = new Set([Kind.put, Kind.compareA
 
 /**
  * Whether a client may send this datagram: the requests that its role allows, and a request for the
- * ring. All other messages are reserved for nodes, because they could change data or membership.
+ * ring (an ownership message, `Kind.plan`, of the kind "ask"). All other messages are reserved for
+ * nodes, because they could change data or membership.
  */
 function mayClientSend(datagram: Uint8Array, isReadOnly: boolean): boolean {
   const [kind] = datagram;

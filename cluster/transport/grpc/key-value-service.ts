@@ -83,7 +83,7 @@ interface KeyValueParts {
 }
 
 export class KeyValueService {
-  /** The node that handles the requests; undefined until it has started. */
+  /** The node whose `ask` method handles the requests; undefined until it has started. */
   node: Pick<ClusterNode, "ask"> | undefined;
   readonly #parts: KeyValueParts;
   /** The client id of this service. Replicas see all of its callers as one client. */
@@ -167,7 +167,7 @@ export class KeyValueService {
       send();
       if (hasEnded && open === 0) stream.end();
     };
-    const answer = (found: OperationResultProto): void => {
+    const queueResult = (found: OperationResultProto): void => {
       let result = found;
       let size = estimateResultBytes(found);
       if (size > bytesMax) {
@@ -190,7 +190,7 @@ export class KeyValueService {
         open++;
         void this.#run(operation, DEFAULT_TIMEOUT_MS).then((result) => {
           open--;
-          answer(result);
+          queueResult(result);
           resume();
         });
       }
@@ -330,7 +330,8 @@ export class KeyValueService {
     this.#openWrites.add(number);
     const [openFrom = number] = this.#openWrites;
     try {
-      // No second attempt is sent unless the first is rejected, so the first runs alone.
+      // `openFrom` is the lowest write number in flight. `aloneMs` is how long this attempt is
+      // certain to be the only one: a retry is sent only after the attempt was rejected.
       const order = { openFrom, aloneMs: TIMEOUT_MS_MAX };
       return await this.#request(createMessage({ client: this.#client, number }, order));
     } finally {

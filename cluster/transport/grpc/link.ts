@@ -41,6 +41,7 @@ export interface LinkEvents {
   readonly clock: { nowMs(): number };
   /** `waitedMs` is the queuing delay of the datagram (queue-delay.ts). */
   readonly onDatagram: (from: NodeId, datagram: Uint8Array, waitedMs: number) => void;
+  /** Called for a frame that carries node addresses or a welcome message. */
   readonly onFields: (fields: FrameFields, link: Link) => void;
   /** Called when the link had run out of credit and can send again. */
   readonly onCredit: (link: Link) => void;

@@ -72,13 +72,13 @@ export class GrpcNetwork implements NodeNetwork {
       onDatagram: (from, datagram, waitedMs) => {
         if (!this.#isClosed) this.#handler(from, datagram, waitedMs);
       },
-      onFields: (fields, link) => this.#applyFields(fields, link),
+      onFields: (fields, link) => this.#handleFields(fields, link),
       onCredit: (link) => this.#peers.get(link.other.node)?.flush(),
       onOpen: (link) => this.#onLinkOpen(link),
       onLost: (link) => this.#onLinkLost(link),
     });
     const { node: id, address, sinceMs } = parts.self;
-    if (address !== "") this.#addressBook.applyFields([{ id, address, sinceMs }]);
+    if (address !== "") this.#addressBook.add([{ id, address, sinceMs }]);
   }
 
   get addresses(): readonly NodeAddress[] {
@@ -112,7 +112,7 @@ export class GrpcNetwork implements NodeNetwork {
 
   /** Adds addresses of nodes that are not connected yet. */
   applyFields(addresses: readonly NodeAddress[]): void {
-    this.#applyFields({ addresses });
+    this.#handleFields({ addresses });
   }
 
   /** Connects to the node at an address, and returns its id. Rejects like `Handshake.open`. */
@@ -215,7 +215,7 @@ export class GrpcNetwork implements NodeNetwork {
       addresses: this.addresses,
       ...(isClient && welcome !== undefined ? { welcome: welcome(link.isReadOnly) } : {}),
     });
-    if (!isClient) this.#applyFields({ addresses: [{ ...other, id: other.node }] }, link);
+    if (!isClient) this.#handleFields({ addresses: [{ ...other, id: other.node }] }, link);
     const loser = keepsCurrent ? link : current;
     if (current === undefined) this.#parts.onPeer?.(other.node, true);
     if (!keepsCurrent) peer.link = link;
@@ -234,12 +234,12 @@ export class GrpcNetwork implements NodeNetwork {
     if (address === "") this.#peers.delete(node);
   }
 
-  /** Adds addresses, and forwards the new ones to all other peers. */
-  #applyFields({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
+  /** Passes on a welcome message, adds addresses, and forwards the new ones to all other peers. */
+  #handleFields({ addresses, welcome }: Partial<FrameFields>, from?: Link): void {
     if (welcome) this.#parts.onWelcome?.(welcome);
     // Addresses of nodes are accepted from nodes only.
     if (from?.other.address === "") return;
-    const updates = this.#addressBook.applyFields(addresses ?? []);
+    const updates = this.#addressBook.add(addresses ?? []);
     if (updates.length === 0) return;
     for (const link of this.#links) if (link !== from) link.sendFields({ addresses: updates });
   }
@@ -272,7 +272,7 @@ class AddressBook {
   }
 
   /** Adds addresses, and returns those that are new. Malformed addresses are ignored. */
-  applyFields(addresses: readonly NodeAddress[]): NodeAddress[] {
+  add(addresses: readonly NodeAddress[]): NodeAddress[] {
     const updates = addresses.filter((entry) => {
       if (!NODE_NAME.test(entry.id) || !ADDRESS.test(entry.address)) return false;
       const known = this.#byNode.get(entry.id);

@@ -108,6 +108,7 @@ export class GrpcServer {
         network.accept(stream, !isNode && access.findRole(stream) === "read");
       }
     };
+    // The unary method that carries a single replica request.
     const Ask = (call: ServerUnaryCall<Buffer, Buffer>, done: sendUnaryData<Buffer>): void => {
       const greeting = readGreeting(call.metadata);
       const node = typeof greeting === "string" ? "" : greeting.node;
