@@ -62,7 +62,8 @@ interface CentreWalkState {
   readonly required: number;
   /** The number of nodes in the data centre that own a vnode. */
   nodes: number;
-  racks: number /** The number of nodes that the current walk has selected. */;
+  racks: number;
+  /** The number of nodes that the current walk has selected. */
   taken: number;
   racksTaken: number;
   readonly deferred: number[];
