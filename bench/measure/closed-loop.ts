@@ -166,6 +166,7 @@ export class ClosedLoop implements OperationLoop {
         return doneNs;
       }
       recorder.record(operation.kind, result, sentNs, sentNs, doneNs);
+      // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
       if (result > 1 || operation.kind >= finishFromKind) {
         this.#quotas[0] = left;
         this.#sentNs[0] = sentNs;

@@ -71,7 +71,9 @@ export class OpenLoop implements OperationLoop {
   readonly #clients: readonly WorkloadClient[];
   readonly #dispatch: Dispatch;
   readonly #spin: boolean;
-  /** Whether to wait only with timers. */
+  /**
+   * Whether to wait only with timers, because the store runs in other processes (`isElsewhere`).
+   */
   readonly #sleeps: boolean;
   readonly #warmup: OpenLoopOptions["warmup"];
   readonly #operations: Operation[];
@@ -212,6 +214,7 @@ export class OpenLoop implements OperationLoop {
     const dueNs = this.#dueNs[client]!;
     const sentNs = this.#sentNs[client]!;
     this.#recorder.record(operation.kind, outcome, dueNs, sentNs, doneNs);
+    // Outcomes above 1 are errors. Kinds from `finishFromKind` upwards need `target.finish`.
     if (outcome > 1 || operation.kind >= target.finishFromKind) {
       const delayNs = outcome > 1 ? target.retryDelayNs(client, operation, outcome) : -1;
       if (delayNs >= 0) {

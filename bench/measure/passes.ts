@@ -117,6 +117,7 @@ class Pass {
       ...this.#stopwatch.check(recording),
       loop: { kind: "closed", clients },
       partial: signal.aborted && isShort,
+      // `cutShortOf` records the requested number of operations.
       ...(isCutShort ? { cutShortOf: expected } : {}),
       notes: [...notes, ...(isCutShort ? [timeLimitNote] : [])],
       ...(watched === undefined ? {} : { watched }),
@@ -203,9 +204,11 @@ export async function runBatchPass(options: BatchPassOptions): Promise<RunOutcom
   const { workload, expected, batchSize } = options;
   const clients = Math.max(1, Math.min(options.clients, Math.ceil(expected / batchSize)));
   const quotas = divideOperations(expected, clients);
-  const writer = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
+  const assignments = quotas.map((quota, i) => ({ quota, client: workload.runClient(i, clients) }));
   const pass = new Pass(options, clients);
-  const writers = writer.map(({ quota, client }) => writeBatches(pass, options, client, quota));
+  const writers = assignments.map(({ quota, client }) =>
+    writeBatches(pass, options, client, quota),
+  );
   // Even after a failure, all writers must finish before the store is closed.
   const ended = await Promise.allSettled(
     writers.map((writer) => writer.finally(() => pass.removeClient())),

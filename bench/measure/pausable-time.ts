@@ -40,7 +40,10 @@ export class PausableTime implements Clock, Timer {
    */
   #generation = 0;
 
-  /** @param reference maintained by the caller, because it is an independent check of this class */
+  /**
+   * @param reference independent clocks against which the elapsed time is checked; the caller
+   *        starts and stops them
+   */
   constructor(clock: Clock, timer: Timer, reference?: ReferenceClocks) {
     this.reference = reference;
     this.#clock = clock;

@@ -1,4 +1,5 @@
-// The interface between the lifecycle (lifecycle.ts) and the methods in bench/methods/.
+// The interface between the lifecycle (lifecycle.ts) and the methods in bench/methods/. A method is
+// a kind of benchmark, such as `engines` or `ycsb`, and its spec is the user's settings for it.
 
 import type { ResultInputs } from "../measure/result.ts";
 import type { EngineRun } from "../plan/engine-defaults.ts";
@@ -43,7 +44,7 @@ export interface Benchmark<Details> {
   readonly engines: readonly EngineRun[];
   /** Whether the result includes the source of the user's modules. Default: false. */
   readonly withCode?: boolean | undefined;
-  /** The document that `--dry-run --json` prints. */
+  /** The document that `--dry-run --json` prints. `leftOut` says why some runs are skipped. */
   readonly plan: { readonly runs: readonly PlannedRun[]; readonly leftOut: readonly string[] };
   /** Present if an interrupted benchmark can be resumed in the same output directory. */
   readonly journal?: JournalPlan;

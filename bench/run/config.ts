@@ -1,4 +1,5 @@
-// The `config` of a result: all settings with their defaults, and the compression of the values.
+// Builds the `config` of a result: all settings with their defaults, and how well the generated
+// values compress.
 
 import { formatBytes } from "../../reports/text/format.ts";
 import type { CompressionRatios } from "../../workloads/compression.ts";

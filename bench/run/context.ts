@@ -8,7 +8,7 @@ import type { WarningSink } from "../system/usage.ts";
 import type { Emit } from "./events.ts";
 import type { ExecuteTrial } from "./execute-trial.ts";
 
-/** The part of the context that is needed to execute a trial. */
+/** The part of the context that is needed to execute a trial (a sequence of runs on one store). */
 export interface HostContext extends WarningSink {
   readonly clock: Clock;
   readonly timer: Timer;
@@ -26,7 +26,7 @@ export interface BenchContext extends Omit<HostContext, "warn"> {
   readonly argv: readonly string[];
   /** The directory for the journal and the report. If it is not set, neither is written. */
   readonly out?: string | undefined;
-  /** The result that this benchmark repeats. */
+  /** The earlier result that this benchmark reproduces. */
   readonly earlier?: Result | undefined;
   /** Obtains permission to create cgroups, or rejects. */
   readonly allowMemoryLimits: () => Promise<void>;

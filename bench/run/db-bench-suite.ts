@@ -24,6 +24,7 @@ export const dbBenchSuite: Suite = {
   defaults: ["fillrandom", "readrandom", "readseq"],
   defaultValueBytes: 100,
   warmupScope: "only before reads and seeks at random keys, which change nothing",
+  // Flags a store as not comparable if it found a different number of keys than the other stores.
   mark: markFoundKeys,
   plan(settings, position) {
     const { benchmarks, durability, workload, writerOpsPerSec: opsPerSec } = settings;
@@ -36,7 +37,9 @@ export const dbBenchSuite: Suite = {
     return {
       seed,
       durability: benchmark.synced ? "sync" : durability,
+      // The store's state when the run starts: empty, or as the previous benchmark left it.
       finds: benchmark.store === "empty" ? "empty" : "as-left",
+      // Whether the run starts without waiting for pending compactions.
       isUnsettled: benchmark.unsettled,
       workload: {
         ...workload,

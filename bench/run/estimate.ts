@@ -21,6 +21,10 @@ interface TargetSpeed {
   readonly startMs: number;
 }
 
+/**
+ * `process` is a cluster in this process, `processes` has one per node, `store` is another
+ * database.
+ */
 const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
   engine: { opsPerSec: 150_000, startMs: 400 },
   process: { opsPerSec: 45_000, startMs: 500 },
@@ -59,6 +63,7 @@ export function estimatePhases(
   run: EstimatedRun,
   rate: number | undefined,
 ): { readonly loadMs: number; readonly measureMs: number } {
+  // `offer` is the load model, and `finds` is the state that the store must be in at the start.
   const { target, workload, offer, cluster, clients, finds, isLoaded = false } = run;
   if (target === "computed") return { loadMs: 0, measureMs: estimateComputationMs(run.computed!) };
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
@@ -76,11 +81,13 @@ export function estimatePhases(
   return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs: 1000 * measured };
 }
 
+/** Fixed cost of a `computed` run, which calculates a metric of an algorithm without any store. */
 const COMPUTING_MS = 300;
+/** Time to place one token on a hash ring. */
 const TOKEN_MS = 0.01;
 /** Time for the default number of samples of a staleness prediction. */
 const SAMPLES_MS = 1000;
-/** Time to simulate one protocol period of one member, without message loss. */
+/** Time to simulate one period of the membership protocol for one member, without message loss. */
 const PERIOD_MS = 0.05;
 /** Number of protocol periods that it takes to stop a member and restart it. */
 const STOP_PERIODS = 15;

@@ -1,4 +1,6 @@
-// Executes a trial: a sequence of runs on one store, on any target. Each run produces one row.
+// Executes a trial: a sequence of runs on one store, on any target. Each run produces one row. A
+// run's `finds` is the state that it requires of the store: "filled" with its records, "empty", or
+// "as-left" by the previous run. A "kept" store has a directory that outlives the trial.
 //
 //  1. The records are loaded without measuring, unless the store already holds exactly the run's
 //     records. An engine with a persistent directory is loaded only in its first trial.
@@ -75,10 +77,12 @@ export interface RunObserver {
   readonly watch?: Watch;
   /** Receives all requests to a cluster and their responses, for checkers. */
   readonly onHistory?: (events: readonly HistoryEvent[]) => void;
-  /** Called before and after the measured part; see `Settle`. */
+  /**
+   * Waits for the store's background work, such as compactions, before and after the measured part.
+   */
   readonly settle?: Settle;
   /**
-   * Called after each run of a sample trial (see `isSample` in `PlannedTrial`). The engine's
+   * Called after each run of a sample trial (see `isSample` in `StoreState` below). The engine's
    * background work after the run is reported only here and not in a row, because several runs may
    * have caused it.
    */
@@ -286,6 +290,7 @@ export function stripPlanFields({
 interface StoreState {
   readonly activity: { -readonly [Key in keyof StoreActivity]: StoreActivity[Key] };
   readonly kept: KeptFolder | undefined;
+  /** Whether this is one of several trials on a kept store, each of which ends with `kill -9`. */
   readonly isSample: boolean;
   /** Bytes of keys and values that were loaded; absent if an earlier trial loaded them. */
   loadedBytes?: number;
@@ -336,6 +341,7 @@ class Execution {
     const { kinds } = this.#workload;
     const isUsable = {
       filled: () => !kinds.includes(OperationKind.insert) && !kinds.includes(OperationKind.delete),
+      // `cutShortOf` is set if a time limit ended the fill early.
       empty: () => cutShortOf === undefined && writesAllRecords(this.#workload),
       "as-left": () => true,
     };
@@ -400,8 +406,8 @@ class Execution {
     const unread =
       checked === undefined ? 0 : await runFinalReads(checked, () => this.#waitForReplication());
     if (checked !== undefined) onHistory?.(this.#history.events);
-    const reportedFaults = unread === 0 ? {} : { unread };
-    const staleness = checked && { ...this.#computeStaleness(checked), ...reportedFaults };
+    const unreadField = unread === 0 ? {} : { unread };
+    const staleness = checked && { ...this.#computeStaleness(checked), ...unreadField };
     const settled = { settling, leftBytes: before?.leftBytes };
     if (this.#storeState.isSample) this.#reportActivity(settled);
     const metadata = { statsBefore, staleness, ...(this.#storeState.isSample ? {} : settled) };

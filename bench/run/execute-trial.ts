@@ -1,5 +1,6 @@
-// Chooses where a trial executes: an engine in its own process, a real-time cluster on this thread,
-// and a simulated or computed run on a worker thread without a real clock.
+// Chooses where a trial (a sequence of runs on one store) executes: an engine in its own process, a
+// real-time cluster on this thread, and a simulation, or a calculation that needs no store, on a
+// worker thread without a real clock.
 
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { Row } from "../../reports/model/result.ts";
@@ -40,6 +41,7 @@ export type ExecuteTrial = (
 export const executeTrial: ExecuteTrial = async function* (trial, observer, options) {
   const [first] = trial.runs as [PlannedRun];
   const { clock, timer, dataParent, source } = options;
+  // A sample trial ends with `kill -9`, so it needs its own process on any target.
   if (first.target === "engine" || trial.isSample)
     yield* executeInChildProcess(trial, observer, options);
   else if (isVirtual(first)) for (const run of trial.runs) yield executeInThread(run, observer);

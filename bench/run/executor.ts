@@ -12,8 +12,9 @@ import { TimeSliceScheduler } from "./worker/time-slices.ts";
 export interface ExecutorOptions {
   /** The parent of the temporary data directories. */
   readonly dataParent: string;
-  /** Determines the order of time slices. Default: 0. */
+  /** Seeds the random order in which trials get their time slices. Default: 0. */
   readonly seed?: number;
+  /** The remote load generators, and the credentials for a running cluster. */
   readonly source?: LoadSource | undefined;
   /** The engine stores that are kept after the benchmark for reuse. Default: none. */
   readonly stores?: KeptStores | undefined;

@@ -1,4 +1,5 @@
-// Converts an error to a stable error code, an exit code and a one-line message.
+// Converts an error to a stable error code, an exit code and a one-line message. The `GATE_` errors
+// come from the performance regression gate.
 
 import { HistoryError } from "../../cluster/checking/history.ts";
 import { ClusterError, type ClusterErrorCode } from "../../cluster/errors.ts";
@@ -57,9 +58,11 @@ const LAZY_MODULE_EXITS: Readonly<
   REPORT_VERSION: Exit.failed,
   REPORT_SCHEMA: Exit.failed,
   REPORT_HISTOGRAM: Exit.failed,
+  // A result failed its consistency checks; `bad` is the exit code of a negative verdict.
   REPORT_UNSOUND: Exit.bad,
   REPORT_PACKAGE: Exit.failed,
   PBS_LATENCY_FILE: Exit.usage,
+  // Code under simulation used a real timer, file or socket.
   SIMULATION_STRAY_CALL: Exit.failed,
   STORE_ADDRESS: Exit.usage,
   STORE_LEVEL: Exit.usage,
@@ -70,13 +73,16 @@ const LAZY_MODULE_EXITS: Readonly<
   STORE_UNREACHABLE: Exit.failed,
   STORE_PASSWORD: Exit.failed,
   STORE_CERTIFICATE: Exit.failed,
+  // The namespace contains keys that ringbench did not write.
   STORE_FOREIGN: Exit.failed,
   STORE_EMPTY: Exit.failed,
   STORE_READ_ONLY: Exit.failed,
   STORE_FULL: Exit.failed,
+  // The connection was lost.
   STORE_LOST: Exit.failed,
   STORE_TIMEOUT: Exit.failed,
   STORE_REPLICAS: Exit.failed,
+  // A compare-and-set update kept conflicting and was abandoned.
   STORE_OUTRUN: Exit.failed,
   STORE_REFUSED: Exit.failed,
 };

@@ -57,6 +57,7 @@ function countFoundKeys(row: Row): number | undefined {
   if (!isReading || order === "mixgraph" || hasConcurrentWriter) return undefined;
   // The `null` engine reports every read as found.
   if (row.engine === "null" || row.partial || row.errors > 0) return undefined;
+  // A time limit ended the run early.
   if (row.cutShortOf !== undefined) return undefined;
   return row.perOperation
     .filter(({ operation }) => READS.includes(operation))

@@ -52,7 +52,7 @@ export interface JournalSession {
   /** ISO 8601, UTC. */
   readonly startedAt: string;
   readonly environment: Environment;
-  /** The address of the result that this session repeats. */
+  /** The ID of the earlier result that this session reproduces. */
   readonly repeats?: string | undefined;
 }
 

@@ -153,7 +153,9 @@ export class KeptStores {
     const { cacheBytes = run.cacheBytes } = found;
     const notes = [
       ...(isUpdated ? [NOT_FRESH] : []),
-      ...(cacheBytes === run.cacheBytes ? [] : [`loaded with ${formatBytes(cacheBytes)} of cache`]),
+      ...(cacheBytes === run.cacheBytes
+        ? []
+        : [`the store was loaded with a cache size of ${formatBytes(cacheBytes)}`]),
     ];
     notify([`${run.engine} reuses the store in ${dir}`, ...notes].join("; "));
     const isPreconditioned = isUpdated || getStateAfter(workload) === "filled";
@@ -173,6 +175,7 @@ export class KeptStores {
     execute: (trial: PlannedTrial) => AsyncGenerator<Row, void, undefined>,
   ): AsyncGenerator<Row, void, undefined> {
     const [first] = trial.runs;
+    // `finds` is the state that the run requires of the store at its start.
     const kept = first?.finds === "empty" ? undefined : await this.take(first!, command);
     try {
       yield* execute(kept === undefined ? trial : { ...trial, kept });

@@ -1,10 +1,11 @@
-// The steps of every benchmark, shared by the command line and the library.
+// The steps of every benchmark, shared by the command line and the library. A "method" is a kind of
+// benchmark, such as `engines` or `ycsb`, and its spec is the user's settings for it.
 //
 //  1. The method validates its spec and plans the benchmark. A dry run ends here.
 //  2. The environment is captured, and the journal of an interrupted benchmark is read.
 //  3. The method measures by submitting its trials to the scheduler.
-//  4. The rows are assembled into a result, which records the spec. A repeat is compared with the
-//     original result.
+//  4. The rows are assembled into a result, which records the spec. If the benchmark reproduces an
+//     earlier result (`repeats` is the ID of that result), the two are compared.
 //  5. The report is written, and all resources that the method acquired are released.
 
 import os from "node:os";

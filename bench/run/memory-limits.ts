@@ -23,6 +23,7 @@ export async function checkMemoryLimits(
   const { memoryBytes, cold: _, finds: __, isLoad: ___, workload, ...run } = tightest;
   const { valueBytes } = workload;
   const records = Math.min(workload.records, PROBE_RECORDS);
+  // Measure the memory of the harness alone, with the `null` engine, which stores nothing.
   const { costs } = await execute(
     {
       ...run,
@@ -61,6 +62,7 @@ interface Limit {
   readonly isCacheProportional: boolean;
   /** The memory that the benchmark harness uses without an engine. */
   readonly harnessBytes: number;
+  /** The number of engines that run at the same time, each with this limit. */
   readonly engines: number;
 }
 

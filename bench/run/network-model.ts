@@ -26,6 +26,7 @@ function predict(
   // The model applies only to ringbench's own cluster.
   if (cluster === undefined) return undefined;
   const { read, write, replicas, fanOut, repair, nodes, conflicts } = cluster;
+  // `primaries` is the PR or PW setting: how many replies must come from primary replicas.
   const hasPrimaries = read.primaries !== undefined || write.primaries !== undefined;
   const isPlain = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
   const isOneCentre = Object.keys(nodes).length === 1;
@@ -36,6 +37,7 @@ function predict(
   const r = countAwaitedReplicas(replicas, read, "read");
   // A write at ANY is stored by its coordinator, like one at ONE, while all nodes are up.
   const w = Math.max(1, countAwaitedReplicas(replicas, write, "write"));
+  // The observed times between a write and the following read of the same key.
   const { gapsNs } = checked!.oracle;
   const parts = { model, replicas: n, r, w, gapsNs, reads, seed, clientTripMs };
   return { staleFraction: predictStaleFraction(parts), from: model.description };

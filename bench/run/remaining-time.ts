@@ -4,7 +4,10 @@
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { BenchEvent } from "./events.ts";
 
-/** Without a plan, the first estimate waits for this fraction of the work, or for SAMPLE_MS. */
+/**
+ * Without a planned duration, the first estimate waits for this fraction of the work, or for
+ * SAMPLE_MS.
+ */
 const SAMPLE_FRACTION = 0.02;
 const SAMPLE_MS = 10_000;
 /** The time constant with which the estimate follows a correction. */

@@ -5,7 +5,7 @@
 //  I1. All rows of a result were measured on one machine with one version of the code. The only
 //      exception is rows from earlier releases, whose origin is unknown; the result warns about
 //      them.
-//  I2. A repeat of an earlier result contains only rows that were measured for that repeat.
+//  I2. A repeat (a reproduction of an earlier result) contains only rows that were measured for it.
 //  I3. The dates and the environment of a result are derived from its rows, so they do not change
 //      when a resumed benchmark measures nothing.
 

@@ -24,9 +24,10 @@ export interface RowContext {
   readonly storeNotes: readonly string[];
   /** Whether the store's files were evicted from the page cache before the run. */
   readonly isCold: boolean;
-  /** See `StoreState` in execute-run.ts. */
+  /** The state that the runs on this store share; see `StoreState` in execute-run.ts. */
   readonly storeState: {
     readonly activity: RecordChanges;
+    /** Whether the store is reused by several trials, so flushed data must survive a power loss. */
     readonly isSample: boolean;
     readonly loadedBytes?: number;
   };
@@ -35,7 +36,9 @@ export interface RowContext {
 /** Information for a run's row in addition to the measured values. */
 export interface RunMetadata {
   readonly statsBefore: EngineStats;
+  /** The syncs and compactions that followed the run. */
   readonly settling?: Settling | undefined;
+  /** The compaction debt that remained when the run began. */
   readonly leftBytes?: number | undefined;
   readonly staleness: Staleness | undefined;
 }
@@ -112,6 +115,7 @@ export function buildRunRow(
 /** Whether all keys are written equally often. */
 function isUniform(run: PlannedRun): boolean {
   const { dbBench, core, properties } = run.workload;
+  // `inForce` holds the effective properties of a YCSB core workload.
   const { requestdistribution, skew } = { ...properties, ...core?.core.inForce };
   return dbBench !== undefined || requestdistribution === "uniform" || Number(skew) === 0;
 }

@@ -40,6 +40,8 @@ export interface Demand {
 }
 
 /**
+ * Estimates the memory and disk that a run's store needs. Runs of equal workloads get the same
+ * group.
  * @param scope separates trials that must not run together even though their workloads are equal
  */
 export function estimateDemand(run: RunSettings, scope = ""): Demand {

@@ -1,4 +1,5 @@
 // Waits for an engine to finish the work that its writes deferred: syncs, compactions and merges.
+// The result reports the time this took, and in `leftBytes` the compaction debt that still remains.
 
 import type { Engine, MaybePromise } from "../../engines/engine.ts";
 import { systemClock } from "../../engines/storage/machine.ts";

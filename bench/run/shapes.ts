@@ -1,5 +1,6 @@
-// The db_bench benchmarks whose shape is not simply identical clients issuing operations: full
-// scans, batched writes, a compaction, and readers with a concurrent writer.
+// Runs the db_bench benchmarks that have a special execution pattern ("shape"), rather than
+// identical clients issuing operations: full scans, batched writes, a compaction, and readers with
+// a concurrent writer.
 
 import { countSucceeded } from "../../reports/analysis/latencies.ts";
 import { DB_BENCH_BATCH_SIZE, findDbBenchmark } from "../../workloads/db-bench/benchmarks.ts";

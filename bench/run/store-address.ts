@@ -68,6 +68,7 @@ export async function connectYcsbStore(
   context.warn(describeWriteLocation(location, YCSB_SPACE));
   for (const warning of store.warnings ?? []) context.warn(`${location}: ${warning}`);
   const module = createServedModule(kind.name, store, use);
+  // `place` lets other load generators connect to the same store.
   return { module, place: { store: { ...shared, address: flags.store } } };
 }
 

@@ -33,8 +33,8 @@ export interface SuiteSettings extends RunSettings {
 }
 
 /**
- * Returns every combination of the list-valued settings of an experiment part. The part's workloads
- * all run on the same store.
+ * Returns every combination of the list-valued settings of an experiment part (a section of an
+ * experiment file). The part's workloads all run on the same store.
  *
  * @param clusters clusters to measure with each engine, in addition to the standalone engine
  * @param others external stores, which are measured with all settings except the engine settings
@@ -75,7 +75,10 @@ export function listSuiteRuns(
   return runs.map(({ run, factors }) => ({ ...run, ...(isVaried && { factors }) }));
 }
 
-/** The fields of a planned run that depend on its benchmark. */
+/**
+ * The fields of a planned run that depend on its benchmark. `finds` is the state that the store
+ * must be in at the start, and `isUnsettled` lets pending compactions overlap with the run.
+ */
 type RunBenchmark = Pick<PlannedRun, "workload"> &
   Partial<Pick<PlannedRun, "seed" | "durability" | "finds" | "isUnsettled" | "notes">>;
 
@@ -105,6 +108,7 @@ export function planSuite(suite: Suite, settings: SuiteSettings, repeat: number)
   const planRuns = (requested: SuiteSettings): PlannedRun[] => {
     const { benchmarks, writerOpsPerSec: _, factors: __, ...run } = requested;
     return benchmarks.map((_name, index) => {
+      // `isJudged: false` turns off the checks for stale reads and lost writes.
       return { ...run, index, repeat, isJudged: false, ...suite.plan(requested, index) };
     });
   };

@@ -15,6 +15,8 @@ function createWorkloadSuite(name: string, workloads: readonly { readonly name: 
     benchmarks: names,
     defaults: names,
     defaultValueBytes: 1000,
+    // The warm-up runs the workload's own operations, including writes. The text is stored in
+    // results.
     warmupScope: "the workload's own mix, its updates and inserts too",
     plan({ benchmarks, workload }, index) {
       const name = benchmarks[index]!;

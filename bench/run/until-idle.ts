@@ -127,8 +127,9 @@ function computeCpuFraction(from: Sample, to: Sample): number {
 
 /** Tracks whether an engine is making progress on its compaction debt. */
 class ProgressTracker {
-  /** The sample of the last progress, and (below) of the last progress or CPU activity. */
+  /** The sample in which the debt last fell or the engine last wrote. */
   #lastProgress: Sample;
+  /** The sample of the last progress or CPU activity. */
   #lastActivity: Sample;
 
   constructor(start: Sample) {

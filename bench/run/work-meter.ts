@@ -15,7 +15,10 @@ import type { RemainingTime } from "./remaining-time.ts";
  */
 const PRIOR_FRACTION = 0.1;
 const PRIOR_MS_MAX = 5000;
-/** The progress of a search that overruns its estimate is capped at this fraction. */
+/**
+ * The progress of a search for the highest sustainable rate is capped at this fraction, in case it
+ * overruns its estimate.
+ */
 const SEARCH_FRACTION_MAX = 0.9;
 
 const KINDS = ["load", "measure"] as const;

@@ -41,6 +41,7 @@ export function createCheckedCluster(
 export async function createInProcessTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir } = parts;
   const cluster = run.cluster!;
+  // `isJudged: false` turns off the checks for stale reads and lost writes.
   const oracle =
     run.isJudged === false ? undefined : new StalenessOracle(clock, keepsSiblings(cluster));
   // Import lazily: the node code is a third of all modules, and is not needed if the nodes run in

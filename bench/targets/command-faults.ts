@@ -183,7 +183,10 @@ function createUnreachableError({ message }: Error): StoreError {
   return new StoreError("STORE_UNREACHABLE", `${problem} (${message}); ${advice}`);
 }
 
-/** Converts faults to the form stored in rows, where a command is one string without passwords. */
+/**
+ * Converts faults to the form stored in rows. `of` lists the affected nodes or, for a command
+ * fault, the command line as one string without passwords.
+ */
 export function toRowFaults(faults: readonly RunFault[]) {
   return faults.map(({ run, undo: _, ...fault }) => {
     const of = run === undefined ? [...fault.of] : [formatCommand(redactCommand(run))];

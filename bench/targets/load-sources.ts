@@ -9,7 +9,10 @@ import type { PlannedRun } from "../plan/planned-run.ts";
 import type { OnOutput } from "../system/usage.ts";
 
 export interface LoadSources {
-  /** Undefined if this thread sends all the load, in which case it can detect stale reads. */
+  /**
+   * Runs the measured load on the generators. Undefined if this thread sends all the load, in which
+   * case it can detect stale reads.
+   */
   readonly measure?: MeasureShared;
   readonly end: () => Promise<void>;
 }
@@ -27,8 +30,8 @@ interface LoadSourceOptions {
 /**
  * Starts the threads or processes that send the load, if any.
  *
- * @param place where the load is sent; undefined for an engine, which only threads of this process
- *        can use.
+ * @param destination where the load is sent; undefined for an engine, which only threads of this
+ *        process can use.
  */
 export async function startLoadSources(
   { run: { cores, engine }, agents: remoteAgents, threads, tls, onOutput }: LoadSourceOptions,

@@ -61,6 +61,7 @@ export async function createProcessesTarget(options: RunTargetOptions): Promise<
     nodes,
     port: FIRST_PORT,
     delayMs: 0,
+    // The data is discarded after the run, so it need not survive a power loss.
     scratch: true,
     cacheBytes: Math.floor(run.cacheBytes / sumCentreCounts(nodes)),
     replicaCalls: "stream" as const,
@@ -189,6 +190,7 @@ class ProcessFaults extends ScheduledFaults {
     this.#cluster = cluster;
   }
 
+  /** `of` names the affected nodes or data centres, and `forMs` is the fault's duration. */
   protected async inject({ kind, forMs, of }: RunFault): Promise<void> {
     const cluster = this.#cluster;
     const nodes = cluster.resolveNodeNames(of);

@@ -45,6 +45,7 @@ export interface RunTargetOptions {
   readonly clock: Clock;
   readonly timer: Timer;
   readonly dataDir: DataDir;
+  /** Collects the store's events and statistics during the run. */
   readonly watch: Watch;
   /** Prints a one-line warning for the user. */
   readonly warn: (line: string) => void;
@@ -173,8 +174,8 @@ export function toSharedWorkload(
 }
 
 /**
- * Adjusts a workload for earlier inserts and deletes. `mix` needs both counts; other workloads need
- * only the new number of records.
+ * Adjusts a workload for earlier inserts and deletes. The workload named `mix` needs both counts;
+ * other workloads need only the new number of records.
  */
 function applyRecordChanges(
   { name, records, properties }: RunWorkload,
@@ -234,7 +235,8 @@ export function createSessionTarget<S extends MeasuredStore>(
 ) {
   const { run, clock, timer, watch, dir, isPreloaded = false, isSample: isKept = false } = parts;
   const { durability, cacheBytes, clients, engineSettings: settings, cluster } = run;
-  // Nodes always group the writes of their clients.
+  // "tick" commits all writes of an event-loop tick together, and "one" commits each write
+  // separately. Cluster nodes always group the writes of their clients.
   const writeGrouping = clients > 1 || cluster !== undefined ? "tick" : "one";
   const sessionOptions = { durability, cacheBytes, writeGrouping, settings, watch } as const;
   const session = new StoreSession({

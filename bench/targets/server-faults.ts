@@ -16,6 +16,7 @@ export class ServerFaults extends ScheduledFaults {
     this.#onPromoted = onPromoted;
   }
 
+  /** `of` names the affected servers, and `forMs` is the fault's duration. */
   protected async inject({ kind, forMs, of }: RunFault): Promise<void> {
     const servers = this.#servers;
     const applyToAll = (action: (name: string) => Promise<void>) => Promise.all(of.map(action));

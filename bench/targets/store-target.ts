@@ -39,6 +39,11 @@ import {
 } from "./run-target.ts";
 import { ServerFaults } from "./server-faults.ts";
 
+/**
+ * Creates the target. Of the connected store, `promise` is its consistency guarantee, `keepsWrites`
+ * means that it never loses an acknowledged write, and `findsPrimaries` that its clients discover
+ * a new primary on their own. `isHurt` allows connecting while too few replicas are up.
+ */
 export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTarget> {
   const { run, clock, timer, dataDir } = parts;
   const store = run.store!;
@@ -110,7 +115,10 @@ export async function createStoreTarget(parts: RunTargetOptions): Promise<RunTar
   }
 }
 
-/** Connects to the store and claims the run's space in it. Disconnects if the claim fails. */
+/**
+ * Connects to the store and claims the run's namespace (`space`) in it. Disconnects if the claim
+ * fails.
+ */
 async function connectAndClaim(
   getAddress: () => string,
   options: StoreUse,
@@ -127,7 +135,7 @@ async function connectAndClaim(
   return opened;
 }
 
-/** Reads are not checked if the run turns the check off, or if its records expire. */
+/** Reads are not checked if the run turns the check off (`isJudged`), or if its records expire. */
 function allowsStalenessCheck(run: PlannedRun): boolean {
   return run.isJudged !== false && getWorkloadRequirements(run.workload).expireSeconds === 0;
 }
@@ -271,6 +279,7 @@ class CurrentStore {
 }
 
 class ForwardingClient implements StoreClient {
+  /** Whether a write must carry the causal context of an earlier read. */
   readonly wantsContext: boolean;
   readonly expires: boolean;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;

@@ -71,6 +71,7 @@ export async function createVirtualTarget(
   const options = scaleTimeouts({ ring, keyspaces: [keyspace] }, oneWayMs);
   const clients = Array.from(names, ([id, dc]) => {
     const runtime = createSimulatedClientRuntime(world, id, random.split(id));
+    // `turns: "drawn"` picks each request's coordinator at random, as quorum models assume.
     const client = new ClusterClient(runtime, { ...options, dc, turns: "drawn" });
     return new ClusterStoreClient(client, keyspace, cluster);
   });
@@ -125,7 +126,9 @@ function getClientName(dc: string, centres: readonly string[]): string {
   return centres.length === 1 ? "client" : `client-${dc}`;
 }
 
-/** The nodes affected by a fault; the name of a data centre stands for all its nodes. */
+/**
+ * Returns the nodes affected by a fault. In its list `of`, a data centre stands for all its nodes.
+ */
 function findAffectedNodes({ of }: RunFault, cluster: MeasuredCluster): string[] {
   const { nodes } = planEvenRing(cluster.nodes, cluster.replicas);
   const named = nodes.filter(({ id, dc }) => of.includes(id) || of.includes(dc));

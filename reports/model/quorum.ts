@@ -32,7 +32,7 @@ const quorumRowSchema = z.object({
   sloppy: z.boolean(),
   /** The injected faults, each as its kind and the affected nodes. */
   faults: z.array(z.string()),
-  /** The replicas that a read is sent to: `all`, or only `r`. */
+  /** How many replicas a read is sent to: `all`, or `r` for only as many as it waits for. */
   fanout: z.string(),
   opsPerSec: z.number(),
   readLatencyNs: latenciesSchema,
@@ -80,7 +80,8 @@ const quorumRowSchema = z.object({
   /** Replicas, or data centres, that can be destroyed without losing an acknowledged write. */
   durableAgainst: failureToleranceSchema.optional(),
   /**
-   * A second run, slowed down to span many round trips. Its staleness is reported if it is worse.
+   * A second run with slower clients, so that it spans many network round trips. The row reports
+   * the staleness of this run if it is worse than that of the first.
    */
   pacedRun: z.object({ clients: z.int(), thinkMs: z.number(), elapsedMs: z.number() }).optional(),
   /** Present if the prediction is well outside the confidence interval of the measured fraction. */
@@ -119,7 +120,10 @@ const sweepSchema = z.object({
   partial: z.boolean(),
   /** One row for each 1 <= R, W <= N, by R and then W; or for each pair of levels tried. */
   rows: z.array(quorumRowSchema),
-  /** The cheapest quorum that meets the requirements; null without one, or without requirements. */
+  /**
+   * The cheapest quorum that meets the user's requirements; null if no quorum does, or if no
+   * requirements were given.
+   */
   advice: adviceSchema.nullable(),
   /**
    * If no quorum meets the requirements: the closest quorum, and the requirements that it misses.
@@ -145,7 +149,8 @@ const sweepSchema = z.object({
 });
 
 /**
- * One sweep for each combination of the listed option values; `factors` has the values that vary.
+ * The output when options list several values: one sweep for each combination. `factors` holds the
+ * values that distinguish it.
  */
 const answersSchema = z.object({
   answers: z.array(sweepSchema.extend({ factors: factorsSchema })),
@@ -174,7 +179,10 @@ export const predictionSchema = z.object({
       pConsistentAtZero: z.number(),
       /** Time after the acknowledgement from which 99.9 % of the reads see a write. */
       t999Ms: z.number(),
-      /** For each k, P(a read sees one of the last k versions) if writes stay in their quorum. */
+      /**
+       * For each k, P(a read sees one of the last k versions), assuming that a write reaches only
+       * the W replicas of its quorum.
+       */
       withinVersions: z.record(z.string(), z.number()),
     }),
   ),

@@ -10,6 +10,7 @@ export const repairSchema = z.object({
   dir: z.string(),
   /** The directory of the repaired copy; absent if nothing could be read. */
   out: z.string().optional(),
+  /** How much of the data was recovered. */
   saved: z.enum(["all", "part", "nothing"]),
   recordsSaved: z.int(),
   stores: z.array(z.object({ dir: z.string(), engine: z.string(), recordsSaved: z.int() })),

@@ -243,8 +243,9 @@ const rowSchema = z.object({
   /** Configuration of the cluster; absent for a single engine. */
   cluster: clusterSchema.optional(),
   /**
-   * engine, sim (virtual time), process, processes, remote, store or computed; absent for engine or
-   * process.
+   * Where the store ran, as in `--target`: sim (a cluster in virtual time), processes (a cluster
+   * with one process per node), remote (an existing cluster), store (a third-party database) or
+   * computed (calculated, with no store). Absent for an embedded engine or an in-process cluster.
    */
   target: z.string().optional(),
   /**
@@ -383,7 +384,10 @@ export const answerSchema = z.object({
   about: z.array(z.string()),
   /** Why each alternative was rejected, one per line. */
   others: z.array(z.string()),
-  /** For settings: the workloads in which the best candidate conclusively beat the defaults. */
+  /**
+   * For a recommendation of settings: the workloads in which the best settings conclusively beat
+   * the defaults.
+   */
   proved: z.array(z.string()).optional(),
 });
 

@@ -1,4 +1,5 @@
-// The output of `sim --json`, and the lines of `sim --ledger`.
+// The output of `sim --json`, and the lines of `sim --ledger`, a file that records past simulation
+// runs. A plan is the schedule of faults and operations that is generated from a seed.
 
 import { z } from "zod";
 
@@ -9,11 +10,16 @@ const violationSchema = z.object({
   message: z.string(),
   /** The command that replays the seed's entire run. */
   replay: z.string(),
-  /** History of the run, one event per line; only when a part of a plan was requested. */
+  /**
+   * History of the run, one event per line; present only if the user selected a subset of the plan.
+   */
   history: z.array(z.string()).optional(),
   /** A smaller plan that still fails, and the command that runs it. */
   shrunk: z
     .object({
+      /**
+       * The smaller plan keeps `faults` of the original plan's `ofFaults`; likewise for operations.
+       */
       faults: z.int(),
       ofFaults: z.int(),
       operations: z.int(),
@@ -68,7 +74,7 @@ export const simSchema = z.object({
     .object({
       /** The number of operations that each checker checked. */
       checked: z.record(z.string(), z.int()),
-      /** How often each marked code path was taken. */
+      /** How often each instrumented code path (a coverage probe) was reached, by its label. */
       marks: z.record(z.string(), z.int()),
       /**
        * For each session guarantee, the number of operations that could have violated it and the

@@ -1,5 +1,5 @@
-// Renders the section that compares a reproduction with the original result: each pair of entries
-// with its ratio in both.
+// Renders the section that compares a reproduction with the original result. For each pair of
+// compared stores, it shows their ratio in the original and in the reproduction.
 
 import { describeAgreement, formatPairCells, PAIR_COLUMNS } from "../analysis/agreement.ts";
 import type { Result } from "../model/result.ts";

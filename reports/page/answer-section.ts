@@ -1,5 +1,6 @@
 // Renders the top of the page: the conclusion in a sentence or two, and one table that fits on a
-// screen.
+// screen. A "choice" is the engine recommendation that the `choose` or `start` command stored in
+// the result, and a "subject" is a compared store.
 //
 //  1. With several workloads, the table has a row per engine and a column per workload. With one
 //     workload, a chart shows the ranking metric next to a table of the metrics that the user set
@@ -67,6 +68,7 @@ type Mark = keyof typeof MARKS;
 interface EngineEntry {
   readonly engine: string;
   readonly mark?: Mark | undefined;
+  /** Whether this is the null engine, which measures the overhead of the harness. */
   readonly isHarness?: boolean;
   /** The value of the ranking metric; absent if it was not measured. */
   readonly value?: number | undefined;
@@ -151,7 +153,8 @@ function buildAnswer(
     return { title, set: found?.set, entries: listChoiceEntries(choice) };
   });
   if (storedAnswer !== undefined) {
-    // Drop the marks: for settings profiles, only the confirmation stage determines the best one.
+    // Drop the marks: when engine settings are compared, the best candidate is determined by
+    // separate confirmation runs, not by these rows.
     const workloads = chosen.map(({ entries, ...others }) => {
       return { ...others, entries: entries.map(({ mark: _, ...place }) => place) };
     });
@@ -228,7 +231,7 @@ function verdictToWorkload(verdict: SetVerdict): Workload {
     const mark = getGroupMark(verdict, group);
     const value = summarizeRankingMetric(set, group)?.median;
     const isHarness = measuresHarness(group.subject);
-    // As in choices, the rate includes compactions where it ranks the stores.
+    // As in a stored choice, use the rate that ranks the stores, which may include compaction time.
     const rates = set.open ? {} : { opsPerSec: value };
     const metrics = { ...buildChoiceRow(group), ...rates };
     const problem = findGroupProblem(group, verdict.metric);
@@ -449,7 +452,9 @@ ${place.group && renderProblemNote(place.group, checked)}</th>`;
 
 // Shared helpers
 
-/** Finds a subject by its display name, or else by its engine with settings, as choices name it. */
+/**
+ * Finds a subject by its display name, or else by the name that a choice uses: engine and settings.
+ */
 function findSubject(engine: string, subjects: readonly Subject[]): Subject | undefined {
   const named = subjects.find(({ name }) => name === engine);
   return named ?? subjects.find((subject) => subject.engine === engine);

@@ -9,9 +9,12 @@ const CHART_UNITS: Readonly<Record<MetricUnit, ChartUnit>> = {
   "ops/s": "rate",
   ns: "nanoseconds",
   bytes: "bytes",
+  // A fraction from 0 to 1.
   share: "percent",
+  // A ratio, such as write amplification.
   times: "times",
   count: "count",
+  // Protocol periods of the membership protocol.
   periods: "count",
 };
 

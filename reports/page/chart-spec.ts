@@ -56,8 +56,9 @@ export interface Lane {
   readonly label: string;
   readonly kind: string;
   /**
-   * Five numbers per mark, sorted by start: start and end on the x axis in seconds, number of
-   * events, milliseconds spent in them, and bytes (-1 when unknown).
+   * A mark is one drawn event, or several merged ones. There are five numbers per mark, sorted by
+   * start: start and end on the x axis in seconds, number of events, milliseconds spent in them,
+   * and bytes (-1 when unknown).
    */
   readonly marks: readonly number[];
   /** What each mark worked on, for instance a level; empty where unknown. */
@@ -70,7 +71,7 @@ export interface Lanes {
   readonly views: Readonly<Record<string, readonly number[]>>;
 }
 
-/** The unit of a chart axis. `rate` is operations per second. */
+/** The unit of a chart axis. `rate` is operations per second, and `times` is a ratio. */
 export type ChartUnit = "nanoseconds" | "rate" | "bytes" | "percent" | "times" | "count";
 
 /** A select box of a chart. */
@@ -83,6 +84,7 @@ export interface ChartChoice {
 
 /** A line chart with the series to show for each combination of options. */
 export interface LineChart {
+  /** The x axis is a percentile, time, the load (`curve`), or a varied setting (`sweep`). */
   readonly kind: "percentiles" | "time" | "curve" | "sweep";
   readonly id: string;
   readonly title: string;
@@ -97,9 +99,12 @@ export interface LineChart {
     readonly texts: readonly string[];
   };
   readonly y: ChartUnit;
-  /** The y unit for each option of the first choice, if the options have different units. */
+  /** The y unit for each option of the first select box, if the options have different units. */
   readonly units?: readonly ChartUnit[];
-  /** For each option of the first choice, the maximum over adjacent charts that share a y range. */
+  /**
+   * For each option of the first select box, the highest y value of the adjacent charts that share
+   * a y range.
+   */
   readonly highest?: readonly number[];
   readonly yLog: boolean;
   readonly choices: readonly ChartChoice[];
@@ -150,7 +155,7 @@ export interface HeatChart {
   readonly id: string;
   readonly title: string;
   readonly choices: readonly ChartChoice[];
-  /** One map per option of the choice; a single one without a choice. */
+  /** One map per option of the select box; a single map if there is no select box. */
   readonly maps: readonly HeatMap[];
   readonly bandsPerDecade: number;
   /** Latency bands are logarithmic, and band 0 starts at 1 ns. */
@@ -160,7 +165,10 @@ export interface HeatChart {
 
 /** An entry that the reader can select in the "Compare any two" table. */
 export interface ComparedEntry {
-  /** Index into `conditions`. */
+  /**
+   * The entry's comparison set (one benchmark under one set of conditions), as an index into
+   * `conditions`.
+   */
   readonly set: number;
   /** Index of the result that it belongs to. */
   readonly result: number;

@@ -1,4 +1,5 @@
-// Describes the charts of a comparison set as plain data, without markup, colours or Chart.js.
+// Describes the charts of a comparison set as plain data, without markup, colours or Chart.js. A
+// set is one benchmark under equal conditions, with a group of runs for each store.
 //
 //  - bars: throughput of each group, with the range over its runs as error bar.
 //  - percentiles: latency over 1/(1-p), runs merged, one view per operation.
@@ -54,7 +55,8 @@ function computePercentilePoints(
 
 /**
  * Creates a bar chart of the metric that ranks the set, or returns undefined if no group has it.
- * The harness is omitted if there are stores, since its bar would dwarf theirs.
+ * The null engine, which measures only the harness, is omitted if there are stores, since its bar
+ * would dwarf theirs.
  */
 export function createRankingBarChart(set: ComparisonSet): BarChart | undefined {
   const metric = chooseRankingMetric(set);
@@ -82,7 +84,7 @@ export function createMetricBarChart(set: ComparisonSet, metric: Metric): BarCha
   return { kind: "bars", id: `${set.id}-bars`, title: name, y: unit, axis: name, bars };
 }
 
-/** Returns the groups of a set without the harness, unless the harness is the only group. */
+/** Returns the groups of a set without the null engine, unless that is the only group. */
 export function listStoreGroups(set: ComparisonSet): readonly Group[] {
   const stores = set.groups.filter((group) => !measuresHarness(group.subject));
   return stores.length > 0 ? stores : set.groups;

@@ -1,4 +1,4 @@
-// Renders the experiment's claims with their verdicts.
+// Renders the claims that an experiment file makes about its results, each with its verdict.
 
 import type { Result } from "../model/result.ts";
 import { buildClaimRows, CLAIM_HEAD } from "../text/claim-text.ts";

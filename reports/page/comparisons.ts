@@ -1,5 +1,6 @@
 // Renders side-by-side comparisons: one engine across several results, and any two entries that the
-// reader selects. Both use the same ranking as the set's verdict, so they cannot contradict it.
+// reader selects. Both use the same ranking as the verdict of the comparison set (one benchmark
+// under equal conditions), so they cannot contradict that verdict.
 
 import { describeVerdict, formatInterval } from "../analysis/comparison-text.ts";
 import {
@@ -128,7 +129,7 @@ export function renderCompareSection(chart: ChartSpec | undefined): Markup | und
     "The first entry is solid and the second is dashed; each curve merges all runs of a " +
     "store. The table shows the median and the range over the runs, and the ratio with its " +
     "95 % confidence interval. The verdict compares the second entry with the first. Each " +
-    "row has an error rate of 5 %.";
+    "row is tested at a significance level of 5 %.";
   const summary = "latencies and all metrics of two entries, side by side";
   return renderPanel(`${chart.id}-panel`, "Compare any two", summary, renderChart(chart, caption));
 }
@@ -139,8 +140,8 @@ export function renderCompareSection(chart: ChartSpec | undefined): Markup | und
  *
  * @param includeSingleRuns whether single runs can be selected in addition to stores.
  * @param idPrefix the prefix of the chart's element ID.
- * @param hasStoredChoice whether a stored choice already ranks a set, which is then not ranked
- *        again here.
+ * @param hasStoredChoice whether the result contains an engine recommendation that already ranks a
+ *        set, which is then not ranked again here.
  */
 export function createCompareChart(
   verdicts: readonly SetVerdict[],

@@ -1,4 +1,5 @@
-// Renders results that were computed rather than measured, with one table per computation.
+// Renders results that were calculated from a model rather than measured on a store, with one table
+// per computation.
 
 import { createComputedTables } from "../analysis/computed.ts";
 import type { Result } from "../model/result.ts";

@@ -38,6 +38,9 @@ const COLUMNS: readonly Column[] = [
   },
 ];
 
+/**
+ * The metrics whose problems are noted in a row; omits those that a compaction backlog distorts.
+ */
 const SHOWN_METRICS = METRICS.filter(
   ({ kind, needsCompacted }) => kind === "cost" && !needsCompacted,
 );

@@ -44,6 +44,7 @@ const ENGINE_STATISTICS: readonly EngineStatistic[] = [
   { name: "Keys", read: createFieldReader("keys"), format: formatCount },
 ];
 
+/** The metrics whose problems are noted next to a store's name. */
 const SHOWN_METRICS = METRICS.filter(({ kind }) => kind === "cost");
 
 function createFieldReader(name: string): (stats: Row["stats"]) => number | undefined {

@@ -15,7 +15,10 @@ interface MemorySection {
   readonly charts: readonly LineChart[];
 }
 
-/** Renders nothing for a choice that was measured with a single memory limit and data size. */
+/**
+ * Renders the charts and tables of each workload's engine recommendation (`choices`). Renders
+ * nothing for a workload that was measured with a single memory limit and data size.
+ */
 export function renderMemorySections(
   subjects: readonly Subject[],
   choices: Readonly<Record<string, Choice>> = {},

@@ -41,7 +41,10 @@ ${renderPanel("environment", "Environment", "machine, OS and software versions",
 ${renderPanel("words", "Glossary", "the terms used on this page", renderGlossary())}</section>`;
 }
 
-/** Flags that only control where the result is written and how progress is shown. */
+/**
+ * Flags that only control where the result is written and how progress is shown (`-s` is YCSB's
+ * status flag).
+ */
 const OUTPUT_FLAGS: ReadonlySet<string> = new Set(["out", "json", "live", "watch", "s"]);
 /** Flags that take no value, so a following argument is positional, such as a file. */
 const SWITCHES: ReadonlySet<string> = new Set([
@@ -73,6 +76,7 @@ function parseGivenSettings([, commandName = "", ...args]: readonly string[]): S
 
 /** Returns whether the command read settings from a file, which the report does not include. */
 function usesSettingsFile(given: Settings): boolean {
+  // `run` and `choose` take a file as their argument, and `-P` names a YCSB properties file.
   return ["run", "choose", "P"].some((name) => given.has(name));
 }
 

@@ -11,7 +11,10 @@ export interface Colour {
 
 export const CHART_BACKGROUND: Colour = { light: "#ffffff", dark: "#1b1f24" };
 
-/** The colours by slot. With more stores than slots, the colours are reused from the first. */
+/**
+ * The colours of stores; a "slot" is an index into this list. With more stores than slots, the
+ * colours are reused from the first.
+ */
 export const PALETTE: readonly Colour[] = [
   { light: "#0b62b5", dark: "#58a6f0" },
   { light: "#d9620a", dark: "#ff9248" },

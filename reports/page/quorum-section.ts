@@ -1,5 +1,7 @@
 // The quorum section of the report: one table row per quorum setting, with its cost (throughput and
-// latency) and its benefit (fewer stale reads, fewer lost writes, higher availability).
+// latency) and its benefit (fewer stale reads, fewer lost writes, higher availability). A
+// `QuorumLine` holds the runs of one setting. In a run's `staleness`, `withLoss` describes a second
+// run during a partition, and `gone` counts lost acknowledged writes.
 
 import { findQuorumOverlap } from "../analysis/acknowledgements.ts";
 import { describeRunsNeeded, EQUIVALENT } from "../analysis/comparison-text.ts";
@@ -40,6 +42,7 @@ interface ParameterColumn {
   readonly describeShared?: (text: string) => string;
 }
 
+/** PR and PW are the numbers of primary (not fallback) replicas that a read and a write require. */
 const createPrimaryCountColumn = (name: "pr" | "pw"): ParameterColumn => ({
   name: name.toUpperCase(),
   text: ({ cluster }) => String(cluster![name] ?? ABSENT),

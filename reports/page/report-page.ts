@@ -83,6 +83,7 @@ export function createMetricCharts(result: Result, metric: Metric): readonly Cha
   );
 }
 
+/** Rows that were calculated from a model, rather than measured, get a separate section. */
 function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const labels = labelResults(all, options.labels);
   const results = all.map(omitComputedRows);
@@ -94,10 +95,12 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const clusterVerdicts = verdicts.filter(({ set }) => isClusterSet(set));
   const engineVerdicts = verdicts.filter((verdict) => !clusterVerdicts.includes(verdict));
   const context = { results, labels, detail };
+  // The warnings in the stored recommendation are shown with it, so they must not be repeated.
   const shown = results.length === 1 ? results[0]!.answer?.about : undefined;
   const quorums = renderQuorumSection(buildQuorumLines(results, sets, subjects), shown);
   const isOnlyClusters = engineVerdicts.length === 0;
   const isAnswered = results.some(({ choices, answer }) => (choices ?? answer) !== undefined);
+  // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
   const mixed = isAnswered ? undefined : summarizeMixedStores(sets);
   const isQuorumsFirst = isOnlyClusters && mixed === undefined;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
@@ -143,8 +146,8 @@ ${renderMethodSection(results, labels)}
 }
 
 /**
- * Returns whether the set compares clusters. Rows with a target are only ever compared with rows
- * that have the same target.
+ * Returns whether the set compares clusters. A row's `target` says where its store ran, and a set
+ * never mixes targets.
  */
 function isClusterSet({ groups }: ComparisonSet): boolean {
   return groups.every(

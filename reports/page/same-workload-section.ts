@@ -102,6 +102,7 @@ function renderObservedAnomalies(rows: readonly Row[]): Markup | undefined {
   const sum = (read: (row: Row) => number | undefined) => {
     return rows.reduce((total, row) => total + (read(row) ?? 0), 0);
   };
+  // `gone` counts the acknowledged writes that the store lost.
   const lostWrites = sum(({ staleness }) => staleness?.gone);
   const stale = sum(({ staleness }) => staleness?.staleReads);
   const seen = [

@@ -131,7 +131,8 @@ function createCounterChart(set: ComparisonSet, plan: CounterChartPlan): LineCha
 }
 
 /**
- * Charts the stores (not the harness) with their events, omitting metrics that no store reports.
+ * Charts all stores except the null engine, with their events, omitting metrics that no store
+ * reports.
  */
 function createStoreTimeChart(
   set: ComparisonSet,

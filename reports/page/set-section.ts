@@ -1,4 +1,5 @@
-// The section of one comparison set: verdict, charts, table and notes.
+// The section of one comparison set (the stores that ran one benchmark under equal conditions):
+// verdict, charts, table and notes.
 
 import { isTooShort } from "../analysis/cores.ts";
 import {
@@ -378,6 +379,7 @@ function renderNotFoundCount({ notFound, group }: Line): Markup | undefined {
   return html`<small class="range">${formatCount(notFound)} not found${all}</small>`;
 }
 
+/** @param settled the throughput including the time to finish pending compactions */
 function renderSpreadCell(values: Spread | undefined, unit: Unit, settled?: Spread): Markup {
   if (values === undefined) return html`<td>${ABSENT}</td>`;
   const format = (value: number) => formatValue(value / unit.size);

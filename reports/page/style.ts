@@ -1,4 +1,12 @@
-// The style sheet of the page for light and dark themes and for print.
+// The style sheet of the page for light and dark themes and for print. Selectors whose names need
+// an explanation:
+//
+//  - `#judged`: the section on consistency checks.
+//  - `.decides`: the table of ranking and required metrics, next to its chart.
+//  - `.figures`: a table of metric values, such as the data of a chart.
+//  - `.works`: the table of different kinds of store that ran the same workload.
+//  - `.share`: a bar that shows a value relative to the highest. `.mark`: a badge.
+//  - `td.t` is a text cell, and `th.n` is the header of a numeric column.
 
 import { EVENT_COLOURS, PALETTE, UNKNOWN_EVENT } from "./palette.ts";
 

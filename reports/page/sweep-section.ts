@@ -37,14 +37,15 @@ export function renderSweepSection(
   const rows = sweeps.flatMap(({ lines }) => {
     return lines.flatMap(({ points }) => points.flatMap((point) => point.rows));
   });
-  // Rows that were computed rather than measured have only their computed metrics, although their
-  // error count reads as 0.
+  // Rows that were calculated from a model rather than measured have only the metrics in `figures`,
+  // although their error count reads as 0.
   const isComputed = rows.some(({ figures }) => figures !== undefined);
   const metrics = selectable.filter(({ read, computedBy }) => {
     return isComputed === (computedBy !== undefined) && rows.some((row) => read(row) !== undefined);
   });
   if (metrics.length === 0) return { markup: undefined, charts: [] };
   const isOpen = rows.every(({ loop }) => loop.kind === "open");
+  // `settled` is the throughput including the time to finish pending compactions.
   const isSettled = rows.every(({ settled }) => settled !== undefined);
   const first = isOpen ? P99 : isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
   const highest = metrics.map((metric) => summarizeForChart(rows, metric)?.max ?? 0);

@@ -166,6 +166,7 @@ export function createTimeChart(set: ComparisonSet, plan: TimeChartPlan): LineCh
   return { kind: "time", ...chart, ...(lanes === undefined ? {} : { lanes: lanes }) };
 }
 
+/** Creates the select box for the run to show. */
 function createRunChoice(runs: readonly number[]): ChartChoice {
   const options = ["median run of each store", ...runs.map((run) => `run ${run}`)];
   return { name: "Run", options, initial: 0 };

@@ -1,5 +1,6 @@
-// The relations between the results of a site: which results are withdrawn, which repeat other
-// results, and which store versions are outdated.
+// The relations between the results of a site: which results are withdrawn, which repeat
+// (reproduce) other results, and which store versions are outdated. A result's "address" is its
+// permanent ID on the site, and `by` is its publisher.
 
 import type { Notice } from "../model/publish.ts";
 import type { QuestionRanking, RankedStore, Summary } from "./summary.ts";
@@ -10,6 +11,7 @@ export interface ListedResult extends Summary {
    * `repeats` is absent.
    */
   readonly copies?: string;
+  /** Present if the result has been withdrawn or corrected. */
   readonly notice: Notice | undefined;
   /** The repeats of this result that have not been withdrawn or corrected. */
   readonly repeatedBy: readonly Pick<Summary, "address" | "by" | "machine" | "repeats">[];
@@ -106,7 +108,7 @@ export function compareVersions(left: RankedStore, right: RankedStore): number {
 
 /**
  * Selects the entries of one question that the front page shows: the newest, and each older entry
- * whose stores no newer entry has all ranked together. This keeps a later result for two slow
+ * unless a single newer entry ranks all of its stores. This keeps a later result for two slow
  * stores from hiding the leader.
  */
 export function selectFrontPageEntries(entries: readonly QuestionEntry[]): QuestionEntry[] {

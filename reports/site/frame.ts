@@ -1,4 +1,6 @@
-// The parts that all pages of a site share: the page layout, one style sheet and one script.
+// The parts that all pages of a site share: the page layout, one style sheet and one script. Each
+// result has a page, named by its address (a permanent ID), and so does each "question" (a workload
+// on a kind of machine). A "repeat" is a result that reproduces another.
 //
 // Pages link to each other by relative paths, so a site works under any base URL and from a local
 // directory.
@@ -95,6 +97,7 @@ export function buildSiteScript(): string {
   return bundleClientScript([new URL("../page/client/site.ts", import.meta.url)]);
 }
 
+/** In this style sheet, `.standing` is a ranking table and `.old` marks an outdated version. */
 export function buildSiteStyle(): string {
   return `${buildStyleSheet()}
 main { max-width: 1200px; overflow-wrap: anywhere; }

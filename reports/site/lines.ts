@@ -1,5 +1,5 @@
-// Charts the results of one question over the versions of its stores, with their change points. The
-// chart is plain SVG, so it needs no script.
+// Charts the results of one question (a workload on a kind of machine) over the versions of its
+// stores, with their change points. The chart is plain SVG, so it needs no script.
 
 import { html, type Markup } from "../page/markup.ts";
 import { assignSlots, PALETTE } from "../page/palette.ts";

@@ -1,5 +1,6 @@
 // The site pages that cover all results: the leaderboard, the list of results, the rules, and the
-// CSV file of all runs.
+// CSV file of all runs. A "question" is a workload on a kind of machine. A result's `standings` are
+// its rankings, one per question; a ranking's `sure` is the confidence in its leaders, as a label.
 
 import { RATIO_CHANGE_MAX } from "../analysis/agreement.ts";
 import type { SiteSettings } from "../model/publish.ts";

@@ -1,5 +1,6 @@
 // The page of a single result, and the page of a question (a workload on a kind of machine) with
-// all its results.
+// all its results. A result's `standings` are its rankings, one per question, and `makerOf` lists
+// the stores that its publisher develops.
 
 import type { SiteSettings } from "../model/publish.ts";
 import type { Result } from "../model/result.ts";

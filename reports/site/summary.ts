@@ -1,5 +1,6 @@
 // The summary of a result that a site shows: a ranking of its stores for each question that it
-// answers. A question is a workload on a kind of machine.
+// answers. A question is a workload on a kind of machine. A "choice" is the engine recommendation
+// that the `choose` or `start` command stored in a result; it replaces the ranking computed here.
 //
 // Stores are ranked against each other only within one result, with equal settings. Different
 // results for the same question are listed one after another.
@@ -62,6 +63,7 @@ export interface RankedStore extends Spread {
 export interface QuestionRanking {
   /** An id shared by all results that ran the same workload on the same kind of machine. */
   readonly question: string;
+  /** The name of the workload. */
   readonly traffic: string;
   readonly size: string;
   readonly durability: string;
@@ -81,9 +83,11 @@ export interface QuestionRanking {
 }
 
 export interface Summary {
+  /** The permanent ID of the result on the site. */
   readonly address: string;
   readonly title: string;
   readonly startedAt: string;
+  /** The publisher's name. */
   readonly by: string | undefined;
   /** The stores that the publisher develops. */
   readonly makerOf: readonly string[];
@@ -281,6 +285,8 @@ function describeChoiceLead(
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
+  // A label differs from the engine's name if it ran at another durability level; omit the ratio
+  // then.
   const isFair = next !== undefined && formatEngineLabel(next.slower, rows) === next.slower;
   if (!isFair || formatEngineLabel(best, rows) !== best)
     return { leaders, sure: "high confidence", text };

@@ -1,4 +1,5 @@
-// Text that extrapolates the results of `choose` to data sizes other than the measured one.
+// Text that extrapolates the results of the `choose` command (a `Choice`) to data sizes other than
+// the measured one. `scale.asked` holds the sizes that the user requested.
 
 import type { Choice, Scale } from "../model/choice.ts";
 import { ABSENT, formatBytes, formatDuration } from "./format.ts";

@@ -1,5 +1,7 @@
 // The sentences that `choose` prints: the recommendation over several workloads, and the reasons
-// why the other engines were not recommended.
+// why the other engines were not recommended. A `Choice` is the recommendation for one workload,
+// with a row per engine. A row's `wishes` are the user's requirements, each with a verdict ("kept"
+// means met), and its `misses` are the requirements that it fails.
 //
 // An engine is "recommended" only if no other engine may be as fast. Otherwise the text only says
 // that it led.
@@ -33,7 +35,7 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
   const needed = inconclusiveChoices.flatMap(([, choice]) =>
     findInconclusivePairs(choice, choice.answer.engines[0]),
   );
-  const caveatTail = `ther engines may be as fast${where}: ${describeTrialsNeeded(needed)}.`;
+  const caveatTail = `engines may be as fast${where}: ${describeTrialsNeeded(needed)}.`;
   const rows = all.flatMap(([, choice]) => choice.rows);
   if (first !== undefined) {
     const name = formatEngineLabel(first, rows);
@@ -43,7 +45,7 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     }
     const isAlone = all.every(([, { answer }]) => answer.engines[0] === first);
     const led = isAlone ? "led" : "led or shared the lead";
-    return `${name} ${led} in each of the ${all.length} workloads, but o${caveatTail}`;
+    return `${name} ${led} in each of the ${all.length} workloads, but other ${caveatTail}`;
   }
   const workloads = new Map<string, string[]>();
   for (const [name, { answer }] of all) {
@@ -57,7 +59,7 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     .join("; ");
   return inconclusiveChoices.length === 0
     ? `The best engine depends on the workload: ${parts}.`
-    : `The leader varied with the workload: ${parts}. O${caveatTail}`;
+    : `The leader varied with the workload: ${parts}. Other ${caveatTail}`;
 }
 
 /** Returns notes that prevent common misreadings of a recommendation. */
@@ -138,8 +140,8 @@ export function findRivalEngines(
     .filter((engine) => engine !== best);
   return others.filter((engine) => {
     const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
-    // Results stored by version 1 of the method (`method` is undefined) also treat a lead as
-    // inconclusive if its confidence interval overlaps the margin.
+    // A result without `method` was ranked by version 1 of the ranking method, which also treats a
+    // lead as inconclusive if its confidence interval reaches below the equivalence margin.
     if (pair !== undefined) return method === undefined && pair.ciPercent[0] < 100 * DEFAULT_MARGIN;
     return undecided.some((names) => names.includes(engine) && names.includes(best));
   });
@@ -158,7 +160,7 @@ export function findInconclusivePairs(
 
 /**
  * Estimates the trials needed for the hardest comparison: `about 12 trials of each would decide
- * (--seconds 90)`.
+ * (--seconds 90)`. The stored field `startsNeeded` is a number of trials.
  */
 export function describeTrialsNeeded(comparisons: readonly TrialsNeeded[]): string {
   const runs = comparisons.map(({ startsNeeded = 0 }) => ({ runsNeeded: startsNeeded }));
@@ -186,7 +188,8 @@ function describeLead(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
 }
 
 /**
- * Describes an inconclusive comparison. Version 1 of the method stored no ratio for such a pair.
+ * Describes an inconclusive comparison. Results of version 1 of the ranking method store no ratio
+ * for such a pair.
  */
 function describeRivalry({ rows, inconclusive }: Choice, engine: string, best: string): string {
   const text = `inconclusive against ${formatEngineLabel(best, rows)}`;

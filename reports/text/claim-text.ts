@@ -1,4 +1,6 @@
-// Claims and their verdicts as sentences and table cells.
+// Formats the claims that an experiment makes about its results, and their verdicts, as sentences
+// and table cells. A claim has one "case" for each setting that it covers, and `published` is the
+// value that its source reports.
 
 import { failsAgain } from "../analysis/claim-verdicts.ts";
 import { formatMetric } from "../analysis/metrics.ts";
@@ -73,6 +75,7 @@ export function buildClaimRows(claim: EvaluatedClaim): string[][] {
   });
   const settingsNote =
     cases.length === 0 || isMixed ? "" : `, for each of ${cases.length} settings`;
+  // `holds` is set only for a claim whose verdict depends on the machine.
   const machineNote = claim.holds === undefined ? "" : " (may fail on other machines)";
   const repeatedFailure = failsAgain(claim) ? " (also failed before)" : "";
   return [

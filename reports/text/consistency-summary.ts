@@ -1,5 +1,7 @@
 // Describes the consistency that each store promises and the anomalies that were observed, for the
-// report page and the terminal.
+// report page and the terminal. In `Staleness`, `gone` counts the acknowledged writes that were
+// lost, `goneEarlier` the lost writes from before the measurement, and `keepsWrites` means that the
+// store promises never to lose one.
 
 import type { Result, Staleness, StorePromise } from "../model/result.ts";
 import { formatCount } from "./format.ts";

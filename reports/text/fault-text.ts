@@ -8,6 +8,7 @@ import {
 } from "../model/fault-result.ts";
 import { alignCells, formatCount } from "./format.ts";
 
+/** The number of cases, then their outcomes. `prefix` means that only the last writes were lost. */
 export const FAULT_COLUMNS = [
   "cases",
   "detected",

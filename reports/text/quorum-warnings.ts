@@ -6,7 +6,8 @@ import type { Row, Staleness } from "../model/result.ts";
 import { formatCount, formatDigits, formatDuration } from "./format.ts";
 
 /**
- * A shorter run over a slow link mostly measures its initial phase, when no write is in transit.
+ * The fewest round trips between distant replicas that a run must span. A shorter run mostly
+ * measures its initial phase, when no write is in transit.
  */
 export const ROUND_TRIPS_MIN = 10;
 
@@ -95,6 +96,7 @@ function warnOfShortRuns(runs: readonly NamedRow[]): string | undefined {
   );
 }
 
+/** A paced run is a second run whose clients pause between operations, so that it lasts longer. */
 function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
   const paced = runs.filter(({ row }) => row.staleness!.pacedRun !== undefined);
   if (paced.length === 0) return undefined;

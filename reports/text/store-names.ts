@@ -1,4 +1,5 @@
-// Shortens store names to the parts that distinguish them, for the report page and the terminal.
+// Shortens the names of the compared stores (subjects) to the parts that distinguish them, for the
+// report page and the terminal.
 //
 //  1. Tokens that all clusters of a report share are omitted: `memory x3 n3 r1 w2 lww` becomes `r1
 //     w2` if the clusters differ only in R and W.

@@ -46,6 +46,7 @@ interface Survival {
   readonly goneEarlier: number;
   readonly reads: number;
   readonly staleReads: number;
+  /** Number of failed operations. */
   readonly failed: number;
   /** The reason why the store's runs cannot show that nothing was lost. */
   readonly problem: string | undefined;

@@ -167,8 +167,9 @@ function warnOfShortRuns(result: Result): string[] {
 }
 
 /**
- * Returns whether a row is exempt from the warnings about short or unstable runs. Virtual time has
- * no pauses, and `choose` reports the uncertainty of its trials itself.
+ * Returns whether a row is exempt from the warnings about short or unstable runs. A simulated run
+ * has no timing noise from the machine, and the `choose` command reports the uncertainty of its
+ * recommendations (`choices`) itself.
  */
 function isExempt(row: Row, { choices = {} }: Result): boolean {
   return row.target === "sim" || Object.hasOwn(choices, row.benchmark);

@@ -1,4 +1,5 @@
-// Messages between the runner and a suspended worker.
+// Messages between the runner and a worker process that is suspended between requests. A "note" is
+// a progress notification during a request.
 
 /**
  * Maps each kind of request to the type of its arguments (`ask`) and of its response (`answer`).

@@ -1,5 +1,6 @@
-// The worker thread for simulated (virtual-time) and computed runs. It keeps one core busy and has
-// no access to real clocks or timers.
+// The worker thread for simulated (virtual-time) runs, and for `computed` runs, which calculate a
+// metric of an algorithm without any store. It keeps one core busy and has no access to real clocks
+// or timers.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeComputed } from "../../computed/execute-computed.ts";
@@ -12,6 +13,7 @@ import { serveTasks } from "./work-thread.ts";
 
 export interface VirtualRun {
   readonly run: PlannedRun;
+  /** Whether to send the history of all requests and responses to the caller. */
   readonly keepsHistory: boolean;
 }
 

@@ -4,6 +4,9 @@
 import module from "node:module";
 import type { RequestMap, WorkerRequest, WorkerResponse } from "./messages.ts";
 
+/**
+ * One handler per kind of request. `ask` is the type of its arguments, `answer` of its response.
+ */
 export type Handlers<Requests extends RequestMap<Requests>> = {
   readonly [Kind in keyof Requests]: (
     args: Requests[Kind]["ask"],

@@ -39,8 +39,9 @@ export class Slicer {
   #isAlone = true;
   #cancel = () => {};
   #onPaused = () => {};
-  /** The process's written bytes at the start of the slice, and (below) after the last `settle`. */
+  /** The bytes that the process had written at the start of the slice. */
   #sliceFromBytes: number | undefined;
+  /** The bytes that the process had written after the last `settle`. */
   #settledBytes = readWrittenBytes();
   #reportDebt = (_bytes: number): void => {};
   /** Time spent in the syncs between slices since the last call of `settle`. */
@@ -59,8 +60,8 @@ export class Slicer {
   }
 
   /**
-   * Lets the work run for one slice, or to completion if `isAlone`. Resolves to undefined if the
-   * work is not finished yet.
+   * Lets the work run for one slice, or to completion if no other store is waiting (`isAlone`).
+   * Resolves to undefined if the work is not finished yet.
    */
   run<T>(work: Promise<T>, isAlone: boolean): Promise<{ readonly done: T } | undefined> {
     this.#isAlone = isAlone;
@@ -85,7 +86,10 @@ export class Slicer {
     return { ...progress, begin };
   }
 
-  /** Call after loading and after each measured part. */
+  /**
+   * Waits for the store's background work, unless `isUnsettled` lets that work overlap with the
+   * next run. Call after loading and after each measured part.
+   */
   readonly settle: Settle = async (engine, isUnsettled = false) => {
     this.#isMeasuring = false;
     this.#resume();

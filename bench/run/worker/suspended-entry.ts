@@ -8,5 +8,6 @@ export function initWorkerProcess(): void {
   // An engine's process is started many times, and compilation takes most of the startup time.
   module.enableCompileCache?.();
   registerSelfImports();
+  // The runner cleans up after this process, so it needs no cleanup process of its own.
   disableReaper();
 }

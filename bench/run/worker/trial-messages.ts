@@ -9,6 +9,7 @@ import type { RunObserver, StoreActivity } from "../execute-run.ts";
 
 /** The task that the worker process is started with. */
 export interface TrialTask {
+  /** The trial to execute. */
   readonly start: PlannedTrial;
   readonly dataParent: string;
 }
@@ -28,7 +29,10 @@ export interface TrialRequests {
   };
 }
 
-/** A call of a `RunObserver` method, as a message. */
+/**
+ * A call of a `RunObserver` method, as a message. `leftOut` reports skipped work, and `kept`
+ * reports the activity of a store that is kept between trials.
+ */
 export type RunNote =
   | { readonly kind: "begin"; readonly label: string; readonly timed: boolean }
   | { readonly kind: "update"; readonly progress: Progress }

@@ -36,6 +36,7 @@ export function createMemoryGroup(
 ): MemoryGroup | undefined {
   if (memoryBytes === undefined) return undefined;
   // Evict the store's files: pages cached by an earlier command would not count towards the limit.
+  // (`changes` is set if the kept store is already loaded.)
   if (kept?.changes !== undefined) evictFromPageCache(kept.dir);
   return new MemoryGroup(memoryBytes);
 }
@@ -43,9 +44,9 @@ export function createMemoryGroup(
 const CHILD_ENTRY = new URL("./trial-entry.ts", import.meta.url);
 
 /**
- * Like `executeRealTimeTrial`, but runs a single engine in a child process. The process of a sample
- * trial (`isSample`) is killed without closing the engine: immediately on an interrupt, and
- * otherwise after the last run.
+ * Like `executeRealTimeTrial`, but runs a single engine in a child process. If `isSample` is set,
+ * the trial must end like a crash, so the process is killed without closing the engine: immediately
+ * on an interrupt, and otherwise after the last run.
  */
 export async function* executeInChildProcess(
   trial: PlannedTrial,
@@ -68,9 +69,9 @@ export async function* executeInChildProcess(
   signal.addEventListener("abort", interrupt);
   const cancel =
     limitMs === undefined ? undefined : systemTimer.after(limitMs * 1e6, () => void worker.kill());
-  // These runs are not sliced: several load generators cannot be paused together (and a run with
-  // one generator is compared with those), a database server cannot be paused, and runs that wait
-  // for compactions do not measure speed.
+  // These runs are not sliced: runs that set `cores` (several load generators cannot be paused
+  // together, and a run with one generator must be comparable with them), runs on a database
+  // server, which cannot be paused, and runs that wait for compactions, which do not measure speed.
   const isUnsliced = trial.runs.some(({ cores, store, waitForCompactions }) => {
     return cores !== undefined || store !== undefined || waitForCompactions === true;
   });

@@ -1,5 +1,6 @@
 // The worker process that executes a trial on an engine. Each request executes one run, or one time
-// slice of a run.
+// slice of a run. `isAlone` means that no other trial is waiting, and `settle` waits for the
+// engine's background work.
 
 import type { Row } from "../../../reports/model/result.ts";
 import { executeRealTimeTrial } from "../execute-run.ts";

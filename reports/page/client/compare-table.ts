@@ -62,7 +62,8 @@ function compareEntries(
   const options = { better: spec.metrics[metric]!.better };
   let comparison: Comparison;
   if (a.set === b.set) {
-    // As in the set's own verdict, the error rate is divided among all pairs of the set.
+    // The 5 % significance level is divided among all pairs of stores in the set (the same
+    // benchmark and conditions), as it is for the set's verdict elsewhere on the page.
     const rivals = spec.entries.filter(({ set, isRun, metrics }) => {
       const [runs, unusable] = metrics[metric]!;
       return set === a.set && !isRun && runs.length > 0 && unusable === undefined;

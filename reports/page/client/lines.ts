@@ -1,4 +1,6 @@
-// Data, axes, legends and tooltips of line charts, as Chart.js expects them.
+// Data, axes, legends and tooltips of line charts, as Chart.js expects them. A `curve` plots a
+// metric against the load, and a `sweep` plots it against a varied setting. A `slot` is a store's
+// index in the colour palette; it is negative for lines that belong to no store.
 
 import type {
   ChartData,

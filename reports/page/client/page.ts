@@ -15,9 +15,11 @@ interface Library {
 /** Chart.js, which the page loads as a global before this script. */
 export const { Chart } = globalThis as unknown as Library;
 
+/** A drawn chart with the current state of its controls. */
 export interface LiveChart {
   readonly spec: ChartSpec;
   chart: ChartJs.Chart;
+  /** The index of the selected option in each of the chart's select boxes. */
   readonly chosen: number[];
   yLog: boolean;
 }
