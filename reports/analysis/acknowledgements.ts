@@ -29,6 +29,7 @@ const FAILING_COMPONENTS: Readonly<Record<Row["durability"], ComponentName>> = {
 export function describeWriteLossCondition({ cluster, durability }: Row): string | undefined {
   const component = FAILING_COMPONENTS[durability];
   if (cluster === undefined || cluster.n === 1) return `its ${component.singular} fails`;
+  // Only external databases have `reads` and `writes`, the names of their consistency levels.
   if (cluster.reads === undefined)
     return describeFailures(countAwaitedReplicas(cluster, "w"), component);
   return describeExternalLossCondition(cluster, component);
@@ -75,10 +76,13 @@ function describeExternalLossCondition(
 export function findQuorumOverlap({ cluster, staleness }: Row): "yes" | "no" | undefined {
   if (cluster === undefined) return undefined;
   if (cluster.reads !== undefined) {
+    // `promise` is the consistency guarantee that the database documents for these levels.
     const { promise } = staleness ?? {};
     if (promise === "fresh" || promise === "linearizable") return "yes";
     return promise === "eventual" ? "no" : undefined;
   }
+  // `pr` and `pw` count primary replicas, as in Riak. `alwaysMeet` records whether the read and
+  // write quorums always overlap.
   const { n, pr = 0, pw = 0, sloppy, alwaysMeet } = cluster;
   if (pr + pw > n) return "yes";
   if (alwaysMeet !== undefined) return alwaysMeet ? "yes" : "no";

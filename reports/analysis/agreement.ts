@@ -1,5 +1,6 @@
 // Decides whether a rerun agrees with its original result. Absolute speeds depend on the machine,
-// so the ratio within each pair of entries is compared instead.
+// so the ratio within each pair of entries (stores or configurations) is compared instead. `before`
+// refers to the original result, and `now` to the rerun.
 //
 //  1. Both results are ranked as in their reports, which gives two verdicts for each pair.
 //  2. A third ranking, of each new value divided by the original value, shows whether the ratio of

@@ -36,6 +36,7 @@ const COLUMNS: readonly ChoiceColumn[] = [
   defineColumn("writeP99", (row) => row.writeP99Ns),
   {
     title: ["Without", "compactions"],
+    // The rate while operations were being sent, excluding the compactions left pending.
     read: (row) => row.opsPerSecBusy,
     format: formatRate,
     isInformative: ({ opsPerSec = 0, opsPerSecBusy = 0 }) =>
@@ -58,7 +59,10 @@ function readPerOperation({ deviceBytesRead, operations = 0 }: ChoiceRow): numbe
     : deviceBytesRead / operations;
 }
 
-/** Whether any requirement of these rows sets a limit on the column's metric. */
+/**
+ * Whether any requirement of these rows sets a limit on the column's metric. Stored results call
+ * the user's requirements (`--need`) `wishes`.
+ */
 export function hasRequirementOnColumn(
   { metric }: ChoiceColumn,
   rows: readonly ChoiceRow[],

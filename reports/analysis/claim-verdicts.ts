@@ -1,4 +1,5 @@
-// Combines the verdicts on the claims of a result.
+// Combines the verdicts on the claims of a result. In a rerun, a claim's `before` is its verdict in
+// the original result.
 
 import type { ClaimVerdict, EvaluatedClaim } from "../model/claims.ts";
 

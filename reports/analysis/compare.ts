@@ -1,5 +1,6 @@
 // Decides whether A is better than B. Every verdict of ringbench comes from here, except those of
-// the gate, which uses rank tests. docs/statistics.md explains the method to users.
+// the gate, which uses rank tests. docs/statistics.md explains the method to users. An "entry" is
+// one of the compared stores or configurations.
 //
 //  1. Each run is one sample: operations within a run are not independent.
 //  2. Values are compared by their logarithms, since stores differ by factors.
@@ -28,9 +29,9 @@ export const DEFAULT_ERROR_RATE = 0.05;
 export const DEFAULT_MARGIN = 0.05;
 
 /**
- * Stored claims and choices record this as `method`; if that field is absent, the version is 1.
- * Increase it for any change that can alter a verdict. `publish` checks each verdict with the
- * version that produced it.
+ * The version of the statistical method. Stored claims and engine recommendations record it as
+ * `method`; if that field is absent, the version is 1. Increase it for any change that can alter a
+ * verdict. `publish` checks each verdict with the version that produced it.
  */
 export const METHOD_VERSION = 2;
 

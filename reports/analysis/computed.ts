@@ -5,6 +5,9 @@ import type { Result, Row } from "../model/result.ts";
 import { formatDigits } from "../text/format.ts";
 import { computeSpread } from "./groups.ts";
 
+/**
+ * `share` is a fraction from 0 to 1, and `periods` counts a failure detector's protocol periods.
+ */
 export type ComputedUnit = "share" | "periods";
 
 interface ComputedMetric {

@@ -5,7 +5,8 @@
 //  2. Rows of one subject that differ only in the run number are the repeats of one `Group`.
 //  3. Groups with the same benchmark, conditions and hardware form one `ComparisonSet`. Nothing is
 //     ever compared across sets.
-//  4. Failed runs and rows with computed values are not among the `rows` of any group.
+//  4. Failed runs and rows with values computed from a model (`figures`) are not among the `rows`
+//     of any group.
 //
 // The texts of conditions, subject names and set titles are stored in baselines and histories and
 // compared there, so their wording must not change.
@@ -42,6 +43,7 @@ export interface ComparisonSet {
   readonly benchmark: string;
   /** The durability, clients, records and load, as text. */
   readonly conditions: string;
+  /** Whether the load was an open loop. */
   readonly open: boolean;
   /** Key of the machine; sets with equal keys may be compared. */
   readonly machine: string;
@@ -343,8 +345,8 @@ function createStoreNamer(results: readonly Result[]): (row: Row) => string {
 }
 
 /**
- * Formats the consistency levels of an external database, which are not part of its engine name: "
- * reads ONE writes QUORUM".
+ * Formats the consistency levels of an external database, which are not part of its engine name.
+ * The text begins with a space, followed by, for example, `reads ONE writes QUORUM`.
  */
 export function formatExternalLevels(
   cluster: Pick<ClusterSettings, "reads" | "writes"> | undefined,
@@ -417,7 +419,10 @@ function listHiddenFactors(results: readonly Result[]): string[] {
   return [...hidden];
 }
 
-/** Texts for the values of `target`; unknown values are shown unchanged. */
+/**
+ * Texts for the values of `target`; unknown values are shown unchanged. Baselines store these
+ * texts, so they cannot be reworded. `remote` is a ringbench cluster that was already running.
+ */
 const TARGETS: Readonly<Record<string, string>> = {
   engine: "engine alone",
   sim: "virtual time",
@@ -511,7 +516,7 @@ export function formatRowTarget(target: string): string {
   return Object.hasOwn(TARGETS, target) ? TARGETS[target]! : target;
 }
 
-/** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. */
+/** Formats a fault, such as `kill n2 at 5.00 s for 10.0 s`. `of` lists the affected nodes. */
 export function formatRowFault({ kind, atMs, forMs, of }: RowFault): string {
   const duration = forMs === undefined ? "" : ` for ${formatDuration(forMs)}`;
   return `${[kind, ...of].join(" ")} at ${formatDuration(atMs)}${duration}`;

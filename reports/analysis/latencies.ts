@@ -17,8 +17,9 @@ export interface Latencies {
   readonly response?: Latency;
 }
 
-/** Operations that are made up of other operations, or that are not requests to the store. */
+/** YCSB's name for an operation that consists of a read and an update. */
 const READ_MODIFY_WRITE = "READ-MODIFY-WRITE";
+/** Entries of YCSB's output that are not requests to the store. */
 const NOT_REQUESTS: ReadonlySet<string> = new Set([
   ...["VERIFY", "CLEANUP", "SCAN-LATENCY-PER-RECORD"],
 ]);

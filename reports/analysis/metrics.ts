@@ -43,7 +43,10 @@ export interface Metric {
   count?(row: Row): EventCount | undefined;
   /** Returns the value that a model predicts, independently of the measurement. */
   predict?(row: Row): number | undefined;
-  /** The computation that produces the metric, if it is not measured. */
+  /**
+   * For a metric that is calculated from a model instead of measured, the name of that computation.
+   * Rows store such values in `figures`.
+   */
   readonly computedBy?: string;
   /** Whether the value is misleading while there is a compaction backlog. */
   readonly needsCompacted?: true;
@@ -52,7 +55,10 @@ export interface Metric {
 const READS = ["READ", "SCAN"];
 const WRITES = ["UPDATE", "INSERT", "DELETE", "READ-MODIFY-WRITE"];
 
-/** Whether the measured part of a row wrote to the store. */
+/**
+ * Whether the measured part of a row wrote to the store. `settled` is present if the run waited for
+ * deferred syncs and compactions.
+ */
 function hasWrites({ perOperation, settled }: Row): boolean {
   const wrote = perOperation.some((entry) => WRITES.includes(entry.operation) && entry.count > 0);
   return wrote || settled !== undefined;
@@ -317,7 +323,7 @@ export function findMetric(name: string): Metric | undefined {
   };
 }
 
-/** An offset that keeps the sample keys distinct when rows have the same run number. */
+/** Added to a sample's key to keep it distinct when rows have the same run number. */
 const RUNS_MAX = 2 ** 20;
 
 /** Returns the values of an entry by repeat. Rows without the metric are left out. */
@@ -349,8 +355,9 @@ export function formatMetric(unit: string, value: number): string {
 }
 
 /**
- * Counts lost writes. Writes from before the measurement (`goneEarlier`) were acknowledged too, but
- * only the lost ones among them are known, so only those are added to the total.
+ * Counts lost writes. `gone` is the number of acknowledged writes of the run that the store lost.
+ * Writes from before the measurement were acknowledged too, but only the lost ones among them
+ * (`goneEarlier`) are known, so only those are added to the total.
  */
 function countLostWrites({ staleness }: Row): EventCount | undefined {
   if (staleness?.gone === undefined) return undefined;

@@ -16,9 +16,9 @@ function describeEnvironment(environment: Environment): Record<string, string | 
   const { gitCommit = "none", gitChanges = {} } = environment;
   const changes = Object.entries(gitChanges).filter(([file]) => SOURCES.test(file));
   return {
-    // The kernel reserves a varying amount of memory at each boot.
     CPU: cpuModel,
     cores,
+    // Rounded, because the kernel reserves a varying amount of memory at each boot.
     memory: `${Math.round(memoryBytes / 2 ** 30)} GiB`,
     platform,
     kernel,
@@ -40,7 +40,10 @@ export function compareEnvironments(previous: Environment, current: Environment)
     .map(([name, value]) => `${name} ${value}, not ${currentProperties[name]}`);
 }
 
-/** Adds `measuredOn` to a row that has just been measured in real time. */
+/**
+ * Adds `measuredOn`, a hash of the machine and the code, to a row that has just been measured in
+ * real time.
+ */
 export function addEnvironmentHash(row: Row, environment: Environment): Row {
   if (row.measuredAt === undefined || row.measuredOn !== undefined) return row;
   return { ...row, measuredOn: hashJsonValue(describeEnvironment(environment)).slice(0, 10) };
@@ -57,8 +60,9 @@ export function fingerprintRows({ kind, rows, sessions = [] }: Result): string[]
   const real = complete.filter((row) => !isVirtual(row) && row.elapsedNs > 0);
   if (real.length > 0) return real.map(fingerprintRow);
   // A genuine rerun in virtual time produces identical rows, so equal hashes prove nothing. Such
-  // rows are only hashed if the result's sessions account for fewer rows than it has, which
-  // indicates that they came from the original's journal, as happened in earlier releases.
+  // rows are only hashed if the result has more rows than its `sessions` (the invocations that
+  // measured or resumed it) produced. That indicates that they were copied from the original
+  // result's journal, as happened in earlier releases.
   const recorded = sessions.reduce((sum, { rowCount }) => sum + rowCount, 0);
   return kind === "experiment" && recorded < rows.length ? complete.map(fingerprintRow) : [];
 }

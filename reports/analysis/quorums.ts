@@ -20,6 +20,7 @@ import {
 import { getRowClock } from "./latencies.ts";
 
 export interface QuorumLine {
+  /** The engine and its cluster settings. */
   readonly subject: Subject;
   /** The comparison set of the setting; absent when all its runs failed. */
   readonly set?: ComparisonSet;
@@ -28,6 +29,7 @@ export interface QuorumLine {
   readonly failed: readonly Row[];
   /** The measured percentage of checked reads that were stale. */
   readonly stale?: Spread;
+  /** The predicted percentage of stale reads. */
   readonly predicted?: number;
 }
 

@@ -29,6 +29,7 @@ import {
   type SetVerdict,
 } from "./verdict.ts";
 
+/** The summary of a comparison that mixes kinds of store: engines, clusters and other databases. */
 export interface MixedStoreSummary {
   readonly text: string;
   /** Notes on the confidence of the summary, and on the stores that were not ranked. */
@@ -41,6 +42,7 @@ type StoreKind = "engine" | "cluster" | "other";
 
 function getStoreKind({ cluster }: Row): StoreKind {
   if (cluster === undefined) return "engine";
+  // Only external databases have `reads`, the name of their read consistency level.
   return cluster.reads === undefined ? "cluster" : "other";
 }
 
@@ -174,6 +176,7 @@ function disambiguateNames(groups: readonly Group[]): Group[] {
  * such cluster, describes which store was fastest.
  */
 function describeVerdict(verdict: SetVerdict): string {
+  // `places` groups the stores by rank, best first. A group's `subject` is its store.
   const { set, places, text, notRanked } = verdict;
   const ranked = places.flat().map(({ group }) => group);
   const clusters = ranked.filter(({ rows }) => getStoreKind(rows[0]!) === "cluster");
@@ -194,6 +197,7 @@ function describeVerdict(verdict: SetVerdict): string {
     if (groups.length > LISTED_NAMES_MAX) names.push(`${groups.length - LISTED_NAMES_MAX} more`);
     return groups.length === 0 ? [] : [`${relation} ${joinWithConjunction(names)}`];
   };
+  // An open loop is ranked by p99 latency instead of throughput.
   const by = set.open ? " at p99" : "";
   const inconclusive = select("inconclusive");
   const parts = [

@@ -21,7 +21,10 @@ const VALUES_MIN = 3;
 /** These settings are not swept: reports show them as quorums, with the model's predictions. */
 const QUORUM_SETTINGS: readonly string[] = ["r", "w"];
 
-/** These settings are sample counts: they affect the precision of a result, not its value. */
+/**
+ * These settings are sample counts (of generated rings, stopped members and protocol periods): they
+ * affect the precision of a result, not its value.
+ */
 const SAMPLE_COUNT_SETTINGS: readonly string[] = ["rings", "stops", "periods"];
 
 /** Setting values, keyed by the names used in experiment files. */
@@ -29,6 +32,7 @@ type Settings = Readonly<Record<string, string | number | undefined>>;
 
 interface SweptRow {
   readonly row: Row;
+  /** The store that the row measured: an engine with its settings, within one result. */
   readonly subject: Subject;
   readonly settings: Settings;
 }
@@ -88,7 +92,7 @@ export function findSweeps(subjects: readonly Subject[]): Sweep[] {
 
 /**
  * Returns whether the row's benchmark name includes its factors. Commands such as `choose` name
- * rows this way when they answer a question for several combinations of options.
+ * rows this way when they compare engines under several combinations of options.
  */
 function hasFactorsInName(row: Row): boolean {
   const labels = listFactorLabels(row);
@@ -178,6 +182,7 @@ function buildLines(rows: readonly SweptRow[], x: string, rest: readonly string[
       .toSorted(([a], [b]) => a - b)
       .map(([value, repeats]) => buildPoint(value, repeats, x));
     const knee = x === "rate" || x === "clients" ? findKnee(points) : undefined;
+    // A row with `figures` was computed from a model, and so has no engine to name.
     const label = [...(row.figures ? [] : [getEngineName(row)]), ...settingLabels].join(" ");
     return { label, slot: subject.slot, points, ...(knee !== undefined && { knee }) };
   });

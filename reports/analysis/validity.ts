@@ -1,5 +1,5 @@
-// Decides whether a row may be used for a metric. Rankings, choices, claims, charts, CSV files and
-// the regression gate all use this module, so they all reject the same rows.
+// Decides whether a row may be used for a metric. Rankings, engine recommendations, claims, charts,
+// CSV files and the regression gate all use this module, so they all reject the same rows.
 
 import type { Row } from "../model/result.ts";
 import { formatBytes, formatCount } from "../text/format.ts";
@@ -30,6 +30,7 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   add("failed", row.failure !== undefined && `run ${row.run} failed: ${row.failure}`);
   add("partial", row.partial && explainPartialRow(row));
   add("invalid", findMissingTime(row));
+  // Zero lost writes proves nothing if some records could not be read back.
   const unread = metric.name === "lostWrites" && metric.read(row) === 0 && row.staleness?.unread;
   if (unread) add("partial", `${formatCount(unread)} records could not be read at the end`);
   // Outcome metrics count errors, lost writes and stale reads, so errors do not invalidate them.
@@ -48,8 +49,8 @@ export function findRowProblems(row: Row, metric: Metric): RowProblem[] {
   }
   const incomparableReason = row.incomparable ?? findMissedReads(row);
   add("not comparable", incomparableReason && `not comparable: ${incomparableReason}`);
-  // A run that was cut short did less work than the other runs, and on a smaller store if the
-  // workload inserts records.
+  // `cutShortOf` is set if the time limit ended the run early. Such a run did less work than the
+  // other runs, and on a smaller store if the workload inserts records.
   add("time limit", row.cutShortOf !== undefined && "ended by the time limit");
   const isBeforeCompaction = metric.needsCompacted && !isMeasuredAfterCompactions(row, metric);
   add(

@@ -1,5 +1,7 @@
 // Writes the verdict, which names the fastest store in plain language, as far as the runs support
-// the claim. For runs with faults, it describes what each store lost instead (survival.ts).
+// the claim. For runs with faults, it describes what each store lost instead (survival.ts). A
+// "group" is the repeated runs of one store, which is its `subject`; `open` marks an open-loop
+// load.
 //
 //  1. In closed loop, the metric is throughput, including the time for pending compactions if all
 //     stores report it. In open loop, where the load is fixed, it is the p99 response time.
@@ -150,6 +152,8 @@ export function formatOverallVerdict(verdicts: readonly SetVerdict[]): string {
  * Controls the false discovery rate: among ten comparisons of equal stores, one false lead is
  * likely. So k leads in m comparisons count only if they hold at k / m of the error rate (Benjamini
  * and Hochberg, 1995).
+ *
+ * @param led the verdicts in which one store appears to lead
  */
 function confirmLeads(led: readonly SetVerdict[], comparisons: number): readonly SetVerdict[] {
   const errorRate = DEFAULT_ERROR_RATE * (led.length / comparisons);

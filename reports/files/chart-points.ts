@@ -5,7 +5,11 @@ import { formatCsv } from "./csv-text.ts";
 
 type Cells = readonly (string | number | undefined)[];
 
-/** Returns the CSV, or undefined for heat maps and comparison tables, which have no data points. */
+/**
+ * Returns the CSV, or undefined for heat maps and comparison tables, which have no data points.
+ *
+ * @param chosen the index of the selected option in each of the chart's controls
+ */
 export function formatChartPointsCsv(
   spec: ChartSpec,
   chosen: readonly number[],

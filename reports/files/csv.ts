@@ -50,7 +50,11 @@ const CLUSTER_FIELDS: readonly Exclude<keyof ClusterSettings, PerCentreField>[] 
   ...(["fanOut", "repair", "sloppy", "wanMs", "latency"] as const),
 ];
 
-/** The numeric fields of `staleness`. Its nested fields are exported separately. */
+/**
+ * The numeric fields of `staleness` (see model/cluster-row.ts). Its nested fields are exported
+ * separately. `readsGoneBack` counts monotonic-reads violations, and `ownWritesMissed`
+ * read-your-writes violations.
+ */
 const STALENESS_COUNTS: readonly Exclude<
   keyof Staleness,
   "interval" | "centres" | "behindMs" | "predicted"
@@ -187,7 +191,10 @@ export function formatRowsCsv(all: readonly Result[], labels: readonly string[])
   return toCsvWithComputed(lines, columns, buildComputedLines(all, labels));
 }
 
-/** Returns a line for each computed (not measured) run, with only its identity and its values. */
+/**
+ * Returns a line for each run whose values (`figures`) were computed from a model instead of
+ * measured, with only its identity and those values.
+ */
 function buildComputedLines(results: readonly Result[], labels: readonly string[]): Line[] {
   return results.flatMap(({ kind, startedAt, seed, rows }, i) => {
     const computed = rows.filter(({ figures }) => figures !== undefined);
@@ -402,9 +409,11 @@ function buildRowLines(row: Row, label: string, result: Result): Line[] {
     rateSteps: open?.change?.steps,
     thinkMs: row.loop.kind === "closed" ? row.loop.thinkMs : undefined,
     partial: row.partial,
+    // The requested number of operations, if the time limit ended the run early.
     cutShortOf: row.cutShortOf,
     invalid: row.invalid ?? open?.invalid ?? false,
     incomparable: row.incomparable,
+    // Whether most log writes used a memory mapping.
     logMapped: row.logMapped,
     elapsedNs: row.elapsedNs,
     settledMs: row.settled?.ms,
@@ -505,6 +514,8 @@ function toOutcomeCells(row: Partial<Row>): Line {
   const byCentre = Object.entries(centres ?? {}).map(
     ([dc, centre]) => [dc, centre.staleReads] as const,
   );
+  // The column prefix `judged` marks counts from the consistency checker. `promise` is the store's
+  // documented consistency guarantee, and `behindMs` is how far out of date stale reads were.
   const counts = STALENESS_COUNTS.map((name) => [
     formatColumnName("judged", name),
     staleness?.[name],

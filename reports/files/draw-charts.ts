@@ -19,6 +19,7 @@ export interface DrawnChart {
 
 /** The functions used from `page/client/drawing.ts`, which is compiled separately for browsers. */
 interface Drawing {
+  /** Creates a chart's interactive state. `chosen` has the selected option of each control. */
   createLiveChart(spec: ChartSpec): { readonly chosen: number[] };
   buildChartConfig(
     live: object,
@@ -77,13 +78,17 @@ export async function drawCharts(
 
 function computeHeight(spec: ChartSpec, width: number): number {
   if (spec.kind === "bars") return BARS_FRAME_PX + BAR_PX * spec.bars.length;
+  // Lanes are the strips next to a time chart that show events such as compactions.
   const hasNoLanes = spec.kind === "heat" || spec.kind === "compare";
   return Math.round(width * HEIGHT_TO_WIDTH_RATIO) + (hasNoLanes ? 0 : computeLanesHeight(spec));
 }
 
 const DASHES = ["solid", "dashed", "dotted", "dash-dotted"] as const;
 
-/** Gives distinct dash patterns to lines that differ only in colour, for greyscale printing. */
+/**
+ * Gives distinct dash patterns to lines that differ only in colour (`slot`, an index into the
+ * palette), for greyscale printing.
+ */
 function addDashPatterns(spec: ChartSpec): ChartSpec {
   if (!("series" in spec) || spec.series.some(({ dash }) => dash !== "solid")) return spec;
   const slots = [...new Set(spec.series.map(({ slot }) => slot))];

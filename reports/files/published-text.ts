@@ -86,7 +86,11 @@ function trimRow(row: Row, names: readonly string[], hasDetails: boolean): Row {
   return { ...trimmed, costs: hasDetails ? costs : minimalCosts };
 }
 
-/** Drops the measured values of a choice, which can be recomputed from the result's rows. */
+/**
+ * Drops the measured values of a choice (a stored engine recommendation), which can be recomputed
+ * from the result's rows. `wishes` has the verdict on each of the user's requirements, and `misses`
+ * lists those that the engine fails.
+ */
 function trimChoice({ harness: _, ...choice }: Choice): Choice {
   const rows = choice.rows.map(({ engine, opsPerSec, durability, misses, wishes, failure }) => {
     return { engine, opsPerSec, durability, misses, wishes, failure };

@@ -21,7 +21,10 @@ import { MAX_VALUE } from "./layout.ts";
 const V0_COOKIE = 0x1c849308;
 const V1_COOKIE = 0x1c849301;
 const V2_COOKIE = 0x1c849303;
-/** Maps a compressed cookie to the cookie of the plain payload that it must contain. */
+/**
+ * Maps the cookie of each compressed form (an "envelope") to the cookie of the plain payload that
+ * it must contain.
+ */
 const ENVELOPES: ReadonlyMap<number, number> = new Map([
   [0x1c849309, V0_COOKIE],
   [0x1c849302, V1_COOKIE],

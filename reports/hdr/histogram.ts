@@ -77,6 +77,7 @@ class CellCounts {
    * 31 bits.
    */
   readonly #narrowLimit: number;
+  /** The sub-bucket mask and the leading-zero count of bucket 0, for that 32-bit arithmetic. */
   readonly #narrowMask: number;
   readonly #narrowZeros: number;
 
@@ -350,7 +351,11 @@ export class Histogram extends CellCounts {
     return this.valuesAtPercentiles([percentile])[0]!;
   }
 
-  /** Computes several percentiles in one pass. @param percentiles in ascending order. */
+  /**
+   * Computes several percentiles in one pass.
+   *
+   * @param percentiles in ascending order.
+   */
   valuesAtPercentiles(percentiles: readonly number[]): number[] {
     if (this.totalCount === 0) return percentiles.map(() => 0);
     const { counts } = this;

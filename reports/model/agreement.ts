@@ -30,6 +30,7 @@ const ratioSchema = z.object({
   runsNeeded: z.int().exactOptional(),
 });
 
+/** Two entries (stores or configurations) of one comparison set, named by its title in `set`. */
 const pairSchema = z.object({
   set: z.string(),
   metric: z.string(),

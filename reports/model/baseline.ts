@@ -25,8 +25,10 @@ export const baselineSchema = z.object({
   commit: z.string().optional(),
   machine: stringRecord,
   configuration: stringRecord,
+  /** The metrics that the experiment's `gate` field selects for regression checks. */
   gate: z.array(z.string()).optional(),
   latencyUnit: z.string(),
+  /** Describes each run that was excluded as unusable. */
   leftOut: z.array(z.string()).default([]),
   groups: z.array(
     z.object({

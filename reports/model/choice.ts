@@ -131,12 +131,15 @@ const sizesSchema = z.object({
   cacheBytes: z.number().nonnegative(),
 });
 
+/** The sizes that the user requested (`asked`), and the smaller ones that were measured. */
 export const scaleSchema = z.object({ asked: sizesSchema, measured: sizesSchema });
 
+/** A "choice" is the engine recommendation for one workload. */
 export const choiceSchema = z.object({
   answer: z.object({
     /**
-     * The best engine and its equivalents; empty if no engine conclusively meets the requirements.
+     * The best engine and its equivalents; empty if no engine conclusively meets the
+     * requirements.
      */
     engines: z.array(z.string()),
     text: z.string(),
@@ -163,7 +166,9 @@ export const choiceSchema = z.object({
   curve: z.array(pointSchema).optional(),
   /** How the costs grow with the data; absent where only one size was measured. */
   growth: growthSchema.optional(),
-  /** Present if the requested data size was scaled down. All metrics describe the smaller store. */
+  /**
+   * Present if the requested data size was scaled down. All metrics describe the smaller store.
+   */
   scale: scaleSchema.optional(),
 });
 

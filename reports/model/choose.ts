@@ -36,8 +36,8 @@ const costSchema = z.object({ settings: z.number().optional(), defaults: z.numbe
 const tuningSchema = z.object({
   /**
    * `as-good`: keep the defaults; `outcome` gives the reason. `not-proved`: the command was
-   * interrupted. `failed`: the defaults could not be measured. `not-compared`: no profile could be
-   * measured.
+   * interrupted before it could confirm a gain. `failed`: the defaults could not be measured.
+   * `not-compared`: no profile could be measured.
    */
   verdict: z.enum(["better", "as-good", "not-proved", "failed", "not-compared"]),
   /**

@@ -19,6 +19,7 @@ export const claimSchema = caseSchema.extend({
   claim: z.string(),
   /** The value that the cited source reports, as text. */
   published: z.string().optional(),
+  /** The publication that the claim comes from. */
   source: z.string().optional(),
   /** "here" marks a machine-dependent claim: a failure on another machine does not refute it. */
   holds: z.literal("here").optional(),

@@ -107,7 +107,10 @@ export const stalenessSchema = z.object({
   writes: z.int().nonnegative(),
   /** Number of writes missed by a read that began after their acknowledgement. */
   writesMissed: z.int().nonnegative(),
-  /** Number of writes that were missing at the end although no later write had observed them. */
+  /**
+   * Number of writes that were missing at the end, not counting those that a later write had
+   * observed and so legitimately replaced.
+   */
   lostUpdates: z.int().nonnegative(),
   /**
    * Number of acknowledged writes that the store itself lost. The remaining lost updates were

@@ -46,6 +46,7 @@ export const clusterStatusSchema = z.object({
     .readonly(),
   /** What the ring change is waiting for. */
   waitsFor: stringListSchema,
+  /** The number of requests in progress on the node. */
   openRequests: z.int(),
   pendingHints: z.int(),
   storedBytes: z.number(),

@@ -35,6 +35,7 @@ export const conformSchema = z.object({
   policy: z.string().optional(),
   version: z.string(),
   description: z.string(),
+  /** The capabilities that the engine declares. */
   supports: z.record(z.string(), z.unknown()),
   seed: z.int(),
   /** Whether every case that ran passed. */

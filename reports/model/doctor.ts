@@ -13,6 +13,7 @@ export const doctorSchema = z.object({
     z.object({
       name: z.string(),
       state: z.enum(["good", "poor", "unknown"]),
+      /** What the check observed, as text. */
       found: z.string(),
       /** Advice on how to fix the problem; empty if nothing is wrong. */
       cure: z.string(),

@@ -9,6 +9,7 @@ export const settingValuesSchema = z.record(z.string(), valueSchema);
 
 const settingSchema = z.object({
   kind: z.enum(["boolean", "integer", "choice", "module"]),
+  /** A description of what the setting does. */
   meaning: z.string(),
   default: valueSchema,
   /** A description of the default, if it is derived from the cache size or from other settings. */
@@ -26,7 +27,7 @@ const engineSchema = z.object({
   name: z.string(),
   description: z.string(),
   settings: z.record(z.string(), settingSchema),
-  /** The settings that `choose --try` measures. */
+  /** Named groups of settings that `choose --try` measures. `why` explains why they may help. */
   profiles: z
     .array(z.object({ name: z.string(), why: z.string(), settings: settingValuesSchema }))
     .readonly(),

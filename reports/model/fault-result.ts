@@ -46,7 +46,10 @@ const faultRowSchema = z.object({
   hang: countSchema,
   /** How the cases were generated, why there are none, or why not all were tried. */
   note: z.string().optional(),
-  /** The first case with an incorrect outcome, and the command that reproduces it. */
+  /**
+   * The first case with an incorrect outcome: its description (`what`), and the command that
+   * reproduces it.
+   */
   example: z.object({ what: z.string(), command: z.string() }).optional(),
 });
 

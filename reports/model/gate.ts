@@ -1,4 +1,5 @@
-// The JSON output of the `gate` commands.
+// The JSON output of the `gate` commands, which check for performance regressions. "Base" is the
+// reference version, and "head" is the version under test.
 
 import { z } from "zod";
 
@@ -30,6 +31,7 @@ export const gateSchema = z.object({
       runsNeeded: z.number().optional(),
     }),
   ),
+  /** Differences in machine or settings between base and head, which the user has allowed. */
   differences: z.array(z.string()).readonly(),
   notes: z.array(z.string()).readonly(),
   rules: z.object({ alpha: z.number(), minChangePercent: z.number() }),
@@ -67,6 +69,7 @@ const trendSchema = z.object({
        * Whether the newest commit has this metric. If not, it does not affect the overall verdict.
        */
       current: z.boolean(),
+      /** The number of results in the history that have this metric. */
       results: z.number(),
       verdict: trendVerdictSchema,
       /** Caveats about the verdict; absent if there are none. */
@@ -81,6 +84,7 @@ const trendSchema = z.object({
            */
           commits: z.tuple([z.string().nullable(), z.string().nullable()]),
           startedAt: z.string(),
+          /** The mean of the metric before and after the change. */
           before: z.number(),
           after: z.number(),
           /**

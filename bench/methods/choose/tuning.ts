@@ -72,6 +72,7 @@ export interface Candidate extends ChoiceRow {
   readonly profiles: readonly string[];
   /** All settings that differ from the engine's defaults. */
   readonly settings: Settings;
+  /** The rationale for these settings, as shown to the user. */
   readonly why: string;
   readonly gain?: Gain;
 }
@@ -79,6 +80,7 @@ export interface Candidate extends ChoiceRow {
 /** The trials and results of one stage. */
 export interface StageResult {
   readonly records: readonly EngineRecord[];
+  /** The ranking of the candidates, as `choose` reports it. */
   readonly choice: Choice;
   /** The candidates, with the defaults first. */
   readonly candidates: readonly Candidate[];
@@ -102,6 +104,7 @@ export interface Tuning {
    * - `not-compared`: no profile could be measured.
    */
   readonly verdict: "better" | "as-good" | "not-proved" | "failed" | "not-compared";
+  /** The screening stage: the defaults and every profile. */
   readonly tried: StageResult;
   /** The defaults and one challenger; absent if no profile advanced, or after an interrupt. */
   readonly proof?: StageResult;
@@ -109,7 +112,10 @@ export interface Tuning {
 
 type Entry = Pick<Candidate, "profiles" | "settings" | "why">;
 
-/** Resolves to undefined if interrupted before every store had completed two trials. */
+/**
+ * Resolves to undefined if interrupted before every store had completed two trials. (An engine's
+ * record lists its trials in `starts`.)
+ */
 export async function tune(task: TuningTask): Promise<Tuning | undefined> {
   const { base, profiles, seconds, signal } = task;
   const defaults = { profiles: [], settings: base.settings, why: "the baseline for comparison" };
@@ -280,13 +286,21 @@ function buildNoiseEstimate(deviation: number, roundSeconds: number, stores: num
   return { deviation, secondsNeeded: 60 * Math.ceil(seconds / 60) };
 }
 
-/** Whether more trials would change nothing: the gain is clearly above or below the margin. */
+/**
+ * Whether more trials would change nothing: the gain is clearly above or below the margin, and each
+ * of the user's requirements (`wishes`) has a verdict.
+ */
 function isDecided({ gain, wishes = [] }: Candidate): boolean {
   const sides = new Set(gain?.ciPercent.map((percent) => percent > 100 * DEFAULT_MARGIN));
   return sides.size < 2 && wishes.every(({ verdict }) => verdict !== "undecided");
 }
 
-/** @param roundSeconds how much of `--seconds` one more round of this stage takes */
+/**
+ * Compares each candidate of a stage with the defaults.
+ *
+ * @param errorFraction the fraction of the error rate that this interim evaluation may spend
+ * @param roundSeconds how much of `--seconds` one more round of this stage takes
+ */
 function evaluateStage(
   { workload, requirements }: TuningTask,
   entries: readonly Entry[],

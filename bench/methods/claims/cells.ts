@@ -27,8 +27,10 @@ const RESULT_SETTING_NAMES: Readonly<Record<string, string>> = {
 /** The fields of a planned run that identify its cell. */
 interface Planned {
   readonly engine: string;
+  /** An alias from the experiment file, which replaces the engine name. */
   readonly as?: string;
   readonly workload: { readonly name: string };
+  /** The settings that vary within the experiment. */
   readonly factors: Readonly<Record<string, Value>>;
 }
 

@@ -1,5 +1,7 @@
 // Evaluates one check of a claim. The check holds if the value's confidence interval lies entirely
-// inside the check's region, fails if it lies entirely outside, and is undecided otherwise.
+// inside the check's region, fails if it lies entirely outside, and is undecided otherwise. A
+// region is a range of values (checks.ts), and a cell is a set of runs with identical settings
+// (cells.ts).
 
 import { compare, estimateInterval, type Interval } from "../../../reports/analysis/compare.ts";
 import { describeRunsNeeded } from "../../../reports/analysis/comparison-text.ts";
@@ -177,8 +179,8 @@ export class ClaimChecker {
       const usable = cells.filter((cell) => findObstacle(cell, metric) === undefined);
       return poolNoise(usable.map(({ rows }) => readSamples(rows, metric)));
     };
-    // The variance of a computed metric depends on its settings and can be zero, so pool only the
-    // compared cells.
+    // The variance of a computed metric (one that a model calculates, instead of a benchmark
+    // measuring it) depends on its settings and can be zero, so pool only the compared cells.
     if (metric.computedBy !== undefined) return pool(compared);
     const noise = this.#noises.get(metric.name) ?? pool(this.#cells);
     this.#noises.set(metric.name, noise);

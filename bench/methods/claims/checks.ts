@@ -1,7 +1,8 @@
 // Expands a claim into the checks that are needed to evaluate it.
 //
 // A claim has one case for each combination of the settings that neither side names. A claim about
-// a trend or an extreme has several checks per case, all of which must hold.
+// a trend or an extreme has several checks per case, all of which must hold. A cell is a set of
+// runs with identical settings (cells.ts).
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { Metric } from "../../../reports/analysis/metrics.ts";

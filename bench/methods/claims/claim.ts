@@ -5,7 +5,8 @@
 //   bound    = NUMBER [ UNIT ] | [ NUMBER "x" ] { selector } [ metric ] | "predicted"
 //
 // statement.ts defines `test`. The metric comes last because `memory` is both an engine and a
-// metric. The right-hand side inherits every setting that it does not name from the left.
+// metric. The right-hand side inherits every setting that it does not name from the left. A cell is
+// a set of runs with identical settings (cells.ts).
 
 import { findComputation } from "../../../reports/analysis/computed.ts";
 import { findMetric, METRICS, type Metric } from "../../../reports/analysis/metrics.ts";
@@ -41,12 +42,14 @@ export interface Tolerance {
 /** A test that a metric rises or falls as a setting increases. */
 interface Trend {
   readonly kind: "rises" | "falls";
+  /** The name of the setting that increases. */
   readonly along: string;
 }
 
 /** A test that the selected value of a setting has the highest or lowest metric of all values. */
 export interface Extreme {
   readonly kind: "highest" | "lowest";
+  /** The name of the setting whose values are compared. */
   readonly over: string;
 }
 
@@ -107,7 +110,11 @@ function parseMetric(name: string): Metric {
   throw new ClaimError(joinClauses([describeUnknownName("metric", name, names), rule]));
 }
 
-/** Throws ClaimError if the cell's runs cannot produce the metric. */
+/**
+ * Throws ClaimError if the cell's runs cannot produce the metric. A computation is a workload that
+ * calculates its metrics (`figures`) from a model instead of measuring a store; `computedBy` names
+ * the computation that produces a metric.
+ */
 function checkHasMetric({ settings }: Cell, { name, computedBy }: Metric): void {
   const workload = settings.get("workload");
   const computation = findComputation(settings.get("engine"), workload);

@@ -18,7 +18,10 @@ import { ClaimChecker, createUndecided, NOT_PREDICTED, type Outcome } from "./ch
 import { type Case, listCases } from "./checks.ts";
 import { type Claim, parseClaim } from "./claim.ts";
 
-/** A claim as written in an experiment. */
+/**
+ * A claim as written in an experiment. `published` is the value that the source reports, and
+ * `holds` says whether the claim is specific to the machine that it was made on.
+ */
 export type GivenClaim = Pick<EvaluatedClaim, "claim" | "published" | "source" | "holds">;
 
 /** Evaluates the claims. Throws ClaimError if a claim is invalid for these cells. */
@@ -56,6 +59,8 @@ export const NO_PARTNER =
 
 /**
  * Returns the reason why the planned runs can never decide a claim; undefined if they might.
+ * Comparing two entries of the experiment (cells, or sets of runs with identical settings) requires
+ * repeats, even in simulation.
  *
  * @param hasOneSeed whether all runs are in virtual time, without repeats
  */

@@ -62,8 +62,8 @@ interface Evaluated<T> {
 }
 
 /**
- * Re-evaluates the claims stored in a result. Returns undefined for a claim that requires the plan
- * because it names an entry that does not appear in the rows.
+ * Re-evaluates the claims stored in a result. Returns undefined for a claim that cannot be
+ * evaluated without the experiment's plan, because it names an engine or a setting that no row has.
  */
 export function evaluateStoredClaims<T>(
   stored: readonly EvaluatedClaim[],

@@ -1,7 +1,8 @@
 // Compares a reproduced result with its original, for `run RESULT`.
 //
 //  1. Algorithmic metrics, such as write amplification, are the same on any machine. Each becomes a
-//     claim about its value, and so does every computed metric.
+//     claim about its value, and so does every metric that is calculated from a model instead of
+//     measured (a row's `figures`).
 //  2. Speeds depend on the machine, so only their ratios are compared (agreement.ts), for the
 //     entries that are ranked in both results.
 //  3. Everything else is listed with the reason why it was not compared.
@@ -157,7 +158,10 @@ function matchEntries(
   return { set: { title: before.title, metric: first.metric, entries }, omitted };
 }
 
-/** Returns, for each entry, its runs if the report ranks it, or else the reason why not. */
+/**
+ * Returns, for each entry (an engine or cluster configuration that the set compares), its runs if
+ * the report ranks it, or else the reason why not.
+ */
 function readRuns(set: ComparisonSet): { metric: string; entries: Map<string, Runs | string> } {
   const { places, metric } = computeSetVerdict(set);
   const ranked = new Set(places.flat().map(({ group }) => group));
@@ -193,7 +197,10 @@ function groupOmissions(omitted: readonly Omission[]): Agreement["notCompared"] 
   });
 }
 
-/** Summarises all pairwise comparisons as one claim. Speeds never affect the exit code. */
+/**
+ * Summarises all pairwise comparisons as one claim. The claim is marked as machine-dependent
+ * (`holds: "here"`), so speeds never affect the exit code.
+ */
 export function claimAgreement(agreement: Agreement, source: string): EvaluatedClaim[] {
   if (agreement.outcome === undefined) return [];
   const verdict = CLAIM_VERDICT_BY_OUTCOME[agreement.outcome];

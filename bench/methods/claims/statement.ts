@@ -8,7 +8,7 @@
 //             | "is" ("highest" | "lowest") "over" SETTING
 //
 // The caller interprets the subject and the bound: a gate compares two results, whereas a claim
-// compares the runs within one result.
+// compares the runs within one result. `--need` states a requirement that an engine must meet.
 
 export interface Statement {
   /** Everything before the test. */

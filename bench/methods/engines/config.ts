@@ -22,6 +22,7 @@ interface Compared {
   readonly suite: Suite;
   /** One entry per combination of store and settings. */
   readonly asked: readonly SuiteSettings[];
+  /** The comparison as one part of an experiment, with a list of values per setting. */
   readonly part: PartSettings;
 }
 
@@ -34,8 +35,9 @@ export function describeConfig(
   const sample = getSampleWorkload(settings, planSuite(suite, settings, 1).runs[0]!);
   const { benchmarks, workload } = settings;
   // A trace defines its own records, regardless of the flags.
-  const own = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
+  const traceSizes = { records: sample.recordCount, valueBytes: sample.recordBytesMax };
   const { warmup } = part.workload[0]!;
+  // An engine's `own` field holds its engine-specific settings.
   const engineSettings = part.engine.flatMap(({ name, own }) => {
     const lists = Object.entries(own).map(([setting, values]) => [setting, unwrapSingle(values)]);
     return lists.length === 0 ? [] : [[name, Object.fromEntries(lists)]];
@@ -45,7 +47,7 @@ export function describeConfig(
     engines: part.engine.map(({ name }) => name),
     repeat: part.repeat,
     ...mergeConfigs(asked.map(describeSettings)),
-    ...(workload.trace !== undefined && benchmarks.length === 1 && own),
+    ...(workload.trace !== undefined && benchmarks.length === 1 && traceSizes),
     warmupOperations: settings.cold
       ? "none: the store is cold"
       : `${warmup?.join(", ") ?? DEFAULT_WARMUP}: ${suite.warmupScope}`,

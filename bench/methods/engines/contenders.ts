@@ -66,6 +66,7 @@ export async function loadContenders(
   for (const settings of asked) planSuite(suite, settings, 1);
   const contenders: Contender[] = [];
   const skipped: SkippedEngine[] = [];
+  // `isAbsent` means that the engine is not installed.
   const skip = (engine: string, reason: string, isAbsent = false): void => {
     // Several configurations of one engine may be skipped for the same reason.
     if (skipped.some((each) => each.engine === engine && each.reason === reason)) return;
@@ -74,6 +75,7 @@ export async function loadContenders(
   const unsupported: { readonly engine: string; readonly reason: string }[] = [];
   const rejected = new Map<string, EngineError>();
   for (const settings of asked) {
+    // `isServed` marks a database server, as opposed to a benchmark program such as db_bench.
     const other = others.find(({ name, isServed = false }) => {
       return name === settings.engine && isServed === (settings.target === "store");
     });
@@ -169,6 +171,7 @@ export function createSuiteExecutor(
       observer.progress.reportSkipped(`skipping ${name} ${benchmark}: ${reason}`);
       skippedBenchmarks.add(benchmark);
     };
+    // The rehearsal is a list of unmeasured runs that warm up the process.
     const { runs, rehearsal = [] } = planSuite(suite, settings, repeat);
     for (const run of runs) {
       const unsupportedReason = findMissingCapability(

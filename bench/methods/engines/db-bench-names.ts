@@ -11,8 +11,8 @@ export function isInteger(text: string | undefined): boolean {
 }
 
 /**
- * Suggests a `suggestMix` run. It sets skew=0, because db_bench draws keys uniformly, whereas
- * `suggestMix` defaults to a Zipf distribution.
+ * Suggests running the `mix` benchmark. The advice sets skew=0, because db_bench draws keys
+ * uniformly, whereas `mix` defaults to a Zipf distribution.
  */
 function suggestMix(...properties: readonly string[]): string {
   const flags = [...properties, "skew=0"].map((property) => `--property ${property}`);

@@ -21,11 +21,13 @@ import { checkDataFolder } from "../../system/folders.ts";
 import { parseChoice, parseList, UsageError, type WarningSink } from "../../system/usage.ts";
 import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
 
+/** The default time budget of the entire suite. */
 const MAX_MS = 300_000;
 
 interface FaultPlan {
   /** The values of `--setting`, each as the user wrote it. */
   readonly settings: readonly string[];
+  /** The engines to test: names or module paths. */
   readonly names: readonly string[];
   readonly faults: readonly FaultName[];
   /** The value of `--case`: the number of the only case to run. */
@@ -151,6 +153,7 @@ export async function measureFaults(
  * is known only after a store has been created.
  */
 function checkCase({ only }: FaultPlan, [row]: readonly FaultRow[]): void {
+  // `possible` is the number of cases that exist for this fault and engine.
   const { possible = 0, fault, engine } = row ?? {};
   if (only === undefined || possible === 0 || only < possible) return;
   const count = `fault "${fault}" has ${formatCount(possible)} cases for ${engine}`;

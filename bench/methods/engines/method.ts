@@ -97,7 +97,8 @@ export async function prepareEngines(
 
 /**
  * Acquires the resources for the trials (except in a dry run), and determines which stores can take
- * part.
+ * part. In the return value, `part` holds the settings in the form of one part of an experiment
+ * file, and `asked` has one entry per requested combination of store and settings.
  */
 async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
   const { spec, suite, clusters, common } = request;
@@ -133,7 +134,10 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
   return { part, asked, contenders, skipped, programs: native.programs, dataParent };
 }
 
-/** Throws UsageError if the first benchmark loads no records. */
+/**
+ * Throws UsageError if the first benchmark starts with an empty store, which leaves no loaded
+ * records for `--keep` to save.
+ */
 function checkCanBeKept({ suite, common: { benchmarks } }: SuiteRequest): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
   const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;

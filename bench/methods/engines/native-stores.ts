@@ -1,5 +1,5 @@
 // `--db-bench` and `--rival`: adds external programs that accept db_bench's flags to the
-// comparison.
+// comparison. A "rival" is such a program that the user names with `--rival`.
 
 import { findDbBenchmark } from "../../../workloads/db-bench/benchmarks.ts";
 import { OperationKind } from "../../../workloads/workload.ts";

@@ -30,6 +30,7 @@ export async function connectServedStores(
     const name = isLocalStoreName(address) ? address : (await parseStoreAddress(address)).kind.name;
     return [{ name, isServed: true, async *execute() {}, findUnsupportedReason: () => undefined }];
   }
+  // A "space" is the key prefix or table that isolates ringbench's data in the database.
   const { store, module } = await connectSingleClient(address, flags, createSpaceName());
   await store.close();
   session.warn(describeWriteLocation(redactPasswords(address), "run-..."));

@@ -111,11 +111,14 @@ export interface EnginesSpec extends NativeSpec, ClusterSpec {
   readonly rate?: string;
   readonly arrivals?: string;
   readonly store?: string;
+  /** `reads` and `writes` are legacy names for the consistency levels of `store`. */
   readonly reads?: string;
   readonly writes?: string;
+  /** Whether to measure with a cold page cache. */
   readonly cold?: true;
   readonly memory?: string;
   readonly histogram?: true;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }
 

@@ -37,7 +37,9 @@ export interface PlannedTrial {
    * The runs used to estimate the duration. Empty for an external program, whose speed is unknown.
    */
   readonly runs: readonly EstimatedRun[];
+  /** Identifies the trial in the journal, from which an interrupted run resumes. */
   readonly key: string;
+  /** The resources needed to run side by side with other trials; undefined to run alone. */
   readonly demand: Demand | undefined;
 }
 
@@ -106,7 +108,8 @@ export async function compareEngines(
     .finally(() => dataDir.close());
   const byContender = Map.groupBy(results, ({ trial }) => trial.contender);
   // Rows can only be checked against each other, for example by the number of keys found, among
-  // stores that ran the same workload.
+  // stores that ran the same workload. `suite.mark` makes these checks and marks the rows that are
+  // incomparable.
   const byWorkload = Map.groupBy(contenders, ({ settings }) => JSON.stringify(settings.workload));
   const rows = [...byWorkload.values()].flatMap((group) => {
     const marked = group.flatMap((contender) => {

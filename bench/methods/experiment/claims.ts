@@ -22,7 +22,10 @@ interface MissingEngine {
   readonly reason: string;
 }
 
-/** Labels the runs of a user's engine module with the name that their rows will have. */
+/**
+ * Labels the runs of a user's engine module with the name that their rows will have, by setting the
+ * run's alias (`as`).
+ */
 export function nameEngines(
   runs: readonly ExperimentRun[],
   names: ReadonlyMap<string, string>,

@@ -45,7 +45,10 @@ export function readEarlierResult(given: string): EarlierResult | undefined {
   );
 }
 
-/** Lists the user code and the network addresses that an experiment refers to. */
+/**
+ * Lists the user code and the network addresses that an experiment refers to. An engine's `own`
+ * field holds its engine-specific settings, which may also name code.
+ */
 export function listCodeAndAddresses({
   parts,
 }: Experiment): Record<"code" | "addresses", string[]> {

@@ -42,6 +42,7 @@ export interface ExperimentOptions {
   readonly keep?: string | undefined;
   /** Whether faults may run external commands. */
   readonly allowCommands?: boolean | undefined;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: boolean | undefined;
   /**
    * Connects to the load source, such as remote agents. By default, this machine generates the
@@ -49,7 +50,11 @@ export interface ExperimentOptions {
    */
   readonly connect?: (plan: ExperimentPlan) => Promise<LoadSource>;
   /** Wraps the executor to observe the remaining runs. */
-  readonly observe?: (execute: ExecuteRun, left: number, title: string) => Promise<ExecuteRun>;
+  readonly observe?: (
+    execute: ExecuteRun,
+    remainingRuns: number,
+    title: string,
+  ) => Promise<ExecuteRun>;
 }
 
 export interface ExperimentDetails {
@@ -117,7 +122,11 @@ export async function prepareExperiment(
   };
 }
 
-/** Plans the runs and validates them up front, so that a long experiment does not fail partway. */
+/**
+ * Plans the runs and validates them up front, so that a long experiment does not fail partway. Also
+ * returns the engines that are not installed (`absent`), and a message about how many repeats the
+ * claims need.
+ */
 async function planExperiment(
   experiment: Experiment,
   { file, keep }: ExperimentOptions,
@@ -213,6 +222,8 @@ function describeConfig(
   plan: ExperimentPlan,
 ): Record<string, unknown> {
   const described = parts.map(({ settings, targets }) => {
+    // The target `computed` calculates metrics from a model and runs no store, so most settings do
+    // not apply to it.
     const isComputed = targets.every((target) => target === "computed");
     const relevant = Object.entries(settings).filter(([name]) => {
       return !isComputed || hasEffect(name, "computed");
@@ -223,6 +234,7 @@ function describeConfig(
     ...(described.length === 1 ? described[0] : { parts: described }),
     ...(gate && { gate }),
     order: plan.runs.map(({ index }) => index),
+    // The combinations of settings that were skipped, with the reasons.
     leftOut: plan.leftOut,
   };
 }

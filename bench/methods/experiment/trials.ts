@@ -42,6 +42,7 @@ export async function measureExperiment(
 }
 
 function createTrial(run: ExperimentRun, execute: ExecuteRun): Trial & { run: ExperimentRun } {
+  // A search for the highest sustainable rate, like a cluster, needs the machine to itself.
   const runsExclusively = run.target !== "engine" || run.search !== undefined;
   return {
     run,
@@ -74,6 +75,7 @@ async function executeRun(
     };
     return applyAliases(described, run.as);
   };
+  // `offer` is the load model: a closed loop, or an open loop at a fixed rate.
   const { offer } = run;
   try {
     if (search === undefined || offer.kind === "closed") return label(await execute(run, observer));

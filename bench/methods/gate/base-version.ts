@@ -1,4 +1,5 @@
-// Finds the base version that a change is compared with. The first rule that applies wins:
+// Finds the base version that a change ("head", the version under test) is compared with. The first
+// rule that applies wins:
 //
 //  1. The version given by --base.
 //  2. For a GitHub pull request, the commit that GitHub merged it into for the test run. In a merge

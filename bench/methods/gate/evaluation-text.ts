@@ -1,5 +1,6 @@
 // Formats the gate's evaluation: a table for the terminal, Markdown for the page of a CI job, JSON
-// for programs, JUnit and annotations for test reports.
+// for programs, JUnit and annotations for test reports. The gate checks for performance
+// regressions: "base" is the reference version, and "head" is the version under test.
 
 import { formatJunitReport } from "../../../reports/files/junit.ts";
 import type { GateDocument } from "../../../reports/model/gate.ts";

@@ -1,5 +1,9 @@
 // Evaluates two sets of runs for the regression gate: selects the metrics, compares them, and lists
 // caveats. "Base" is the reference version, and "head" is the version under test.
+//
+// A metric's `of` names its store and benchmark, and its `gap` describes runs in which it is
+// missing. `isAdded` marks the "settled" rate (throughput including pending compactions), which is
+// added for benchmarks that write. A set's `leftOut` describes its unusable runs.
 
 import { isDeepStrictEqual } from "node:util";
 import { computeSpread } from "../../../reports/analysis/groups.ts";
@@ -333,10 +337,10 @@ export interface MetricVerdict extends MetricPair {
  *  5. A large change for the worse is likely, but not certain.
  *  6. The runs vary so much that twice or half the time is not ruled out.
  *
- * The metrics that the gate adds for benchmarks that write are corrected among themselves, so that
- * they do not raise the number of runs that the others need. The tests are two-sided and only one
- * side is an alarm, so each of the two families of tests has a false alarm rate of about half of
- * `alpha`.
+ * The metrics that the gate adds for benchmarks that write are corrected as a separate family, so
+ * that they do not raise the number of runs that the others need. The tests are two-sided and only
+ * one side is an alarm, so each of the two families of tests has a false alarm rate of about half
+ * of `alpha`.
  *
  * @param pairs the metrics, which must be selected without looking at their values
  */

@@ -15,7 +15,7 @@ interface Payload {
  * checks out the default branch instead, so the gate would evaluate that branch's last commit and
  * pass every request.
  *
- * @param head the value of --head: a folder or a commit
+ * @param head the version under test (--head): a folder or a commit
  * @throws GateError GATE_VERSION for that event, unless head is the pull request's head commit or a
  *         merge with that commit as a parent.
  */

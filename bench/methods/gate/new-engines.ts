@@ -1,4 +1,5 @@
-// Detects engines and experiments that are new in head, and so cannot be measured in base.
+// Detects engines and experiments that are new in head (the version under test), and so cannot be
+// measured in base (the reference version).
 //
 // Steps:
 //  1. Before base is built, anything whose source file is missing from base is new (`dist/mine.js`

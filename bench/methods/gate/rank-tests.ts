@@ -1,5 +1,6 @@
 // The statistical tests of the gate: whether and by what factor two samples differ, and a
-// correction for multiple tests.
+// correction for multiple tests. "Base" is the reference version's sample, and "head" is that of
+// the version under test.
 
 import assert from "node:assert";
 import { normalCdf } from "../../../reports/analysis/distributions.ts";
@@ -300,8 +301,8 @@ export interface Shift {
  *     allowed error. If the exact test finds a change at that error, the interval therefore
  *     excludes 1.
  *
- * @param base positive values, like `head`; neither sample may be empty @param error the total
- * error probability of both ends: 0.05 for a 95 % interval
+ * @param base positive values, like `head`; neither sample may be empty
+ * @param error the total error probability of both ends: 0.05 for a 95 % interval
  */
 export function computeUnpairedShift(
   base: readonly number[],

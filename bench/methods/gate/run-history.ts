@@ -20,6 +20,7 @@ const SQLITE_BUSY = 5;
 const SQLITE_CORRUPT = 11;
 const SQLITE_NOT_A_DATABASE = 26;
 
+/** `subject` is the store and benchmark, `figure` the metric's name, `runs` its values as JSON. */
 const METRIC_COLUMNS = `(
     result INTEGER NOT NULL REFERENCES results (id),
     position INTEGER NOT NULL,
@@ -114,15 +115,19 @@ function insert(database: DatabaseSync, set: RunSet): boolean {
     return database.prepare(`INSERT INTO ${table} VALUES (?, ?, ?, ?, ?, ?)`);
   });
   const metrics = set.metrics.filter(({ values }) => values.length > 0);
-  for (const [position, { of, metricName, conditions, values, failed }] of metrics.entries()) {
-    // The extra condition separates these results from those of older versions, which include
-    // failed operations in the throughput.
+  for (const [
+    position,
+    { of: subject, metricName, conditions, values, failed },
+  ] of metrics.entries()) {
+    // `failed` says how the values account for failed operations. The extra condition separates
+    // results that exclude them from the results of older versions, which include them in the
+    // throughput.
     const extraConditions = failed === "left out" ? ["failed operations left out"] : [];
     const texts = [JSON.stringify([...conditions, ...extraConditions]), JSON.stringify(values)];
     (isSpeedMetric(metricName) ? insertSpeed : insertOther)!.run(
       lastInsertRowid,
       position,
-      of,
+      subject,
       metricName,
       ...texts,
     );

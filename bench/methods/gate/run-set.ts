@@ -42,7 +42,7 @@ export interface RunSet {
   readonly startedAt: string;
   /** Absent outside of a git repository. */
   readonly commit?: string;
-  /** Properties of the machine by name, which must be equal for a comparison. */
+  /** Properties of the machine, by name. Two sets are comparable only if these are equal. */
   readonly machine: Readonly<Record<string, string>>;
   /** Settings that apply to all metrics, which must be equal too. */
   readonly configuration: Readonly<Record<string, string>>;
@@ -265,8 +265,8 @@ function findExclusion(row: Row, metric: Metric): RowProblem | undefined {
 }
 
 /**
- * Formats the requested number of operations. It is one of the conditions, because warm-up effects
- * weigh more in short runs.
+ * Formats the requested number of operations (`cutShortOf`, if the time limit ended the run early).
+ * It is one of the conditions, because warm-up effects weigh more in short runs.
  */
 function formatOperations({ rows }: Group): string {
   const requested = new Set(rows.map((row) => row.cutShortOf ?? row.operations));

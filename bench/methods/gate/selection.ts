@@ -1,4 +1,6 @@
-// Selects the metrics to gate: those that the user names, or the defaults.
+// Selects the metrics to gate: those that the user names, or the defaults. "Base" is the reference
+// version, and "head" is the version under test. A "subject" is a store and benchmark, such as `lsm
+// readrandom`; `MetricRuns.of` holds it.
 
 import { isDeepStrictEqual } from "node:util";
 import { OPS_PER_SEC, SETTLED_OPS_PER_SEC } from "../../../reports/analysis/metrics.ts";
@@ -177,6 +179,7 @@ function selectDefaults(
   return { pairs, notes };
 }
 
+/** Takes the first metric of each subject, then the second and third while all of them fit. */
 function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
   const pairs = groups.flatMap((group) => group[0] ?? []).slice(0, MAX_DEFAULT_METRICS);
   for (let rank = 1; rank < MAX_METRICS_PER_SUBJECT; rank++) {

@@ -99,6 +99,7 @@ export function findTrends(metrics: readonly StoredMetric[], options: TrendOptio
   const subjects = [...new Set(metrics.map(({ subject }) => subject))];
   const selectors = options.wanted?.map((request) => resolveMetricRequest(request, subjects));
   const unknown = selectors?.find(({ matches }) => {
+    // `subject` and `of` both name the store and benchmark.
     return !metrics.some(({ subject, metricName }) => matches({ of: subject, metricName }));
   });
   if (unknown !== undefined) {

@@ -1,5 +1,6 @@
 // An A/B trial measures two versions alternately until the result is clear, and confirms every
-// difference in a second round.
+// difference in a second round. "Base" is the reference version, and "head" is the version under
+// test.
 //
 // Steps of a round:
 //  1. Run base, head, head, base, so that gradual drift of the machine affects both equally.
@@ -212,7 +213,10 @@ function canStopEarly({ metrics, rules }: GateEvaluation): boolean {
   });
 }
 
-/** Changes the reason of an inconclusive metric to explain that the round stopped early. */
+/**
+ * Changes the reason of an inconclusive metric to explain that the round stopped early. A metric
+ * that is missing from some runs (`gap`) keeps its reason.
+ */
 function markStoppedEarly(metric: MetricVerdict): MetricVerdict {
   if (metric.verdict !== "insufficient" || metric.gap !== undefined) return metric;
   const { runsNeeded: _, ...rest } = metric;

@@ -16,7 +16,7 @@ interface CheckoutOptions {
   readonly given: string;
   /** Folder for worktrees. */
   readonly parent: string;
-  /** Name of the side, base or head. */
+  /** Name of the side: base (the reference version) or head (the version under test). */
   readonly side: string;
   /** Receives progress messages. */
   readonly onStep: (text: string) => void;

@@ -1,5 +1,5 @@
 // Summarizes the measurements for each N, R and W, and recommends the cheapest choice that meets
-// the user's requirements.
+// the user's requirements. A "loss" is a failure of replicas or of entire data centres.
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
@@ -25,6 +25,8 @@ const READ_OPERATIONS: ReadonlySet<string> = new Set(["READ", "SCAN"]);
 /** Summarizes a run on a cluster whose reads were checked. */
 export function summarizeRun(row: Row, run: PlannedRun): QuorumRow {
   const { cluster, staleness } = row;
+  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
+  // `pacedRun` describes a second, slower run (pacing.ts). A fault's `of` lists the nodes it hit.
   const { predicted, lostUpdates, withLoss, pacedRun } = staleness!;
   return {
     n: cluster!.n,
@@ -60,6 +62,7 @@ function summarizeStaleReads({
   return {
     staleReadFraction: reads === 0 ? 0 : staleReads / reads,
     staleReadInterval: interval,
+    // `behindMs` is how far out of date the stale reads were.
     ...(behindMs === undefined ? {} : { staleForMs: behindMs }),
   };
 }
@@ -99,7 +102,9 @@ function computeGuarantees(
   const guarantees = {
     r: countAwaitedReplicas(replicas, read, "read"),
     w: countAwaitedReplicas(replicas, write, "write"),
+    // Whether every read is guaranteed to see all acknowledged writes.
     promisesFresh: quorumsAlwaysOverlap(replicas, { read, write, sloppy }),
+    // The largest losses that acknowledged writes survive.
     durableAgainst: countDurableLosses(replicas, write, sloppy),
   };
   if (isLinearizable || read.level === undefined || write.level === undefined) return guarantees;

@@ -1,5 +1,7 @@
 // Writes the answer of `quorum` in prose: the recommended setting, its latency, which properties
-// are guaranteed and which were only measured, and which losses it survives.
+// are guaranteed and which were only measured, and which losses (failures of replicas or data
+// centres) it survives. The answer has a headline (`text`), details (`about`) and the rejected
+// settings (`others`).
 
 import { DEFAULT_MARGIN } from "../../../reports/analysis/compare.ts";
 import type { QuorumRow } from "../../../reports/model/quorum.ts";
@@ -200,6 +202,7 @@ function describeFreshness(row: QuorumRow, requirements: QuorumRequirements): st
     const why = "read and write quorums overlap, so reads see every acknowledged write";
     return `Guaranteed: ${why}${always}.`;
   }
+  // `withLoss` is the staleness measured while the nodes in `withLoss.of` were partitioned away.
   const { withLoss } = row;
   const measured = `${describeStaleReads(row)} while all nodes were reachable`;
   const duringLoss =
@@ -267,6 +270,10 @@ export function formatQuorumName({ r, w, level, readLevel, writeLevel }: QuorumR
     : `${readLevel} for reads and ${writeLevel} for writes`;
 }
 
+/**
+ * Describes a missed requirement. A shortfall's `of` names the affected operations, and `atMost` is
+ * the upper end of a confidence interval that straddles the limit.
+ */
 export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequirements): string {
   const { staleness = 0 } = requirements;
   if (shortfall.kind === "p99") {

@@ -1,4 +1,6 @@
-// Builds the machine-readable answers of `quorum`, which `--json` prints.
+// Builds the machine-readable answers of `quorum`, which `--json` prints. There is one answer per
+// question, that is, per combination of the settings that the user listed (questions.ts). `leftOut`
+// explains which consistency levels were skipped, and `misses` which requirements are not met.
 
 import type {
   AdvisedQuorum,

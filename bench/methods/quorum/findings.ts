@@ -1,4 +1,6 @@
-// The findings for one question (see questions.ts): its measurements, warnings and recommendation.
+// The findings for one question: its measurements, warnings and recommendation. A question is one
+// combination of the settings that the user listed (questions.ts), and its survey is the set of
+// runs that measure its quorums (survey.ts).
 
 import type { ResultInputs } from "../../measure/result.ts";
 import { formatFactors } from "../../plan/format-plan.ts";

@@ -76,6 +76,7 @@ export async function prepareQuorum(
     withCode: values.withCode,
     plan: {
       runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
+      // The reasons why consistency levels were skipped.
       leftOut: [...new Set(planned.flatMap(({ leftOut }) => leftOut))],
     },
     journal: { spec: recorded },

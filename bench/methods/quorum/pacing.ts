@@ -21,6 +21,7 @@ const OPERATIONS_MIN = 2400;
 export function planPacedRun(run: PlannedRun, row: Row): PlannedRun | undefined {
   const { oneWayMs } = row.staleness!;
   if (oneWayMs === undefined) return undefined;
+  // `offer` is the load model: a closed loop with a think time, or an open loop.
   const { workload, offer } = run;
   const stepMs = oneWayMs / OPERATIONS_PER_CROSSING;
   const meanStepMs = ((row.elapsedNs / 1e6) * run.clients) / row.operations;
@@ -47,9 +48,10 @@ export function mergePacedRun(row: Row, paced: Row): Row {
     return both.toSorted((a, b) => metric(b) - metric(a))[0]!;
   };
   const stalest = findWorst(({ staleReads, reads }) => staleReads / Math.max(1, reads));
+  // `behindMs` is how far out of date the stale reads were.
   const { behindMs } = findWorst((staleness) => staleness.behindMs?.max ?? -1);
   // Lost updates depend on how many writes overlap, so they come from the run at the requested
-  // load.
+  // load, as does `gone` (the acknowledged writes that the store lost).
   const { lostUpdates, gone } = row.staleness!;
   const thinkMs = paced.loop.kind === "closed" ? paced.loop.thinkMs! : 0;
   const pacedRun = { clients: paced.concurrency, thinkMs, elapsedMs: paced.elapsedNs / 1e6 };

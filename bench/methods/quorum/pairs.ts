@@ -44,7 +44,10 @@ export function sortLevels(levels: readonly Level[]): Level[] {
   return levels.toSorted((a, b) => LEVEL_ORDER.indexOf(a) - LEVEL_ORDER.indexOf(b));
 }
 
-/** Lists the levels at which requests still succeed after the required losses, weakest first. */
+/**
+ * Lists the levels at which requests still succeed after the required losses (failures of replicas
+ * or data centres that the user wants to survive), weakest first.
+ */
 export function listSurvivingLevels(replicas: ByCentre, requirements: QuorumRequirements): Level[] {
   const survives = (level: Level): boolean => {
     if (explainImpossibleLevel(replicas, level, "read") !== undefined) return false;

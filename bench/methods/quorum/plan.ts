@@ -1,4 +1,5 @@
-// The runs of `quorum` that are known before anything is measured, and their description.
+// The runs of `quorum` that are known before anything is measured, and their description. A
+// question is one combination of the settings that the user listed (questions.ts).
 
 import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";

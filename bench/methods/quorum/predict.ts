@@ -19,7 +19,7 @@ import { completeSpec, QUORUM_FIELDS } from "./spec.ts";
 export const VERSIONS = [1, 2, 3, 10] as const;
 
 export interface PredictionState extends PredictionProgress {
-  /** The totals of `samplesDrawn` and `rowsDone`. */
+  /** The total number of samples to draw, and of rows (pairs of R and W) to compute. */
   readonly samples: number;
   readonly rows: number;
 }

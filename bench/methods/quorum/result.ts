@@ -1,4 +1,6 @@
-// The parts of a result that follow from the answers of `quorum`.
+// Builds the parts of a result that follow from the answers of `quorum`. There is one answer per
+// question, that is, per combination of the settings that the user listed (questions.ts). An answer
+// has a headline (`text`), details (`about`) and the rejected settings (`others`).
 
 import type { Row } from "../../../reports/model/result.ts";
 import type { ResultInputs } from "../../measure/result.ts";

@@ -137,6 +137,7 @@ function findLead(
   const formatMedian = (setting: Setting) => {
     return formatMetric(metric.unit, computeSpread([...samples.get(setting)!.values()])!.median);
   };
+  // `places` groups the settings by rank, best first.
   const { places, compare } = rank(samples, { better: "lower" });
   const [best, ...others] = places.flat() as [Setting, ...Setting[]];
   const unbeaten = others.filter((other) => compare(best, other).verdict !== "better");

@@ -91,6 +91,7 @@ export interface QuorumValues {
   readonly staleness?: string;
   readonly survive: readonly string[];
   readonly durable?: true;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }
 

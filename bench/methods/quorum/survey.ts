@@ -1,5 +1,6 @@
 // Runs the survey for one question of `quorum`: chooses which read and write settings to try, and
-// measures them.
+// measures them. A question is one combination of the settings that the user listed (questions.ts),
+// and a loss is a failure of replicas or data centres.
 //
 //  1. Each setting is measured with all nodes reachable.
 //  2. If it does not guarantee fresh reads, and the run was too short for the distance between its
@@ -39,6 +40,7 @@ import type { GivenLevels, Question } from "./questions.ts";
 import type { SweepOutcome } from "./sweep.ts";
 
 interface SurveyOptions {
+  /** Measures a batch of runs. */
   readonly sweep: (runs: readonly PlannedRun[]) => Promise<SweepOutcome>;
   readonly signal: AbortSignal;
   readonly requirements: QuorumRequirements;
@@ -180,6 +182,7 @@ export class QuorumSurvey {
 
   /**
    * Whether the setting must be measured under a loss to decide if it meets the staleness limit.
+   * This is unnecessary if its quorums guarantee fresh reads (`promisesFresh`).
    */
   #needsLossRun(run: PlannedRun, row: Row): boolean {
     const { staleness } = this.#options.requirements;
@@ -197,8 +200,9 @@ function planPacing(run: PlannedRun, row: Row): PlannedRun[] {
 }
 
 /**
- * Merges a loss run into a row. Of several losses, the row keeps the one with the highest upper
- * bound on stale reads.
+ * Merges a loss run into a row, as `withLoss`. Of several losses, the row keeps the one with the
+ * highest upper bound on stale reads. `of` lists the isolated nodes or data centres, and `behindMs`
+ * is how far out of date the stale reads were.
  */
 function mergeLoss(row: Row, loss: CompletedRun): Row {
   const { reads, staleReads, interval, behindMs } = loss.row.staleness!;

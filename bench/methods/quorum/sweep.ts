@@ -26,7 +26,7 @@ interface SweepOptions {
   readonly scope?: string;
 }
 
-/** The first failure ends the sweep, since incomplete results do not answer the question. */
+/** The first failure ends the sweep, since no quorum can be recommended from incomplete results. */
 export async function measureSweep(
   runs: readonly PlannedRun[],
   scheduler: Scheduler,

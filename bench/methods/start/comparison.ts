@@ -104,12 +104,11 @@ async function measureEngines(
   const run = new SideBySide(options);
   const measured = await measureUntilDecided(run, {
     seconds,
-    isDecided: (all, errorShare) =>
-      workloads.every((workload) =>
-        isConclusive(buildChoice(all, { workload, errorFraction: errorShare })),
-      ),
+    isDecided: (all, errorFraction) =>
+      workloads.every((workload) => isConclusive(buildChoice(all, { workload, errorFraction }))),
   }).finally(() => run.close());
   const { records, errorFraction } = measured;
+  // `starts` lists an engine's trials; a recommendation requires at least two.
   if (listRemaining(records).some(({ starts }) => starts.length < 2))
     return { records, choices: {} };
   const longest = chooseTrialTiming(Number.POSITIVE_INFINITY, workloads.length);
@@ -126,6 +125,7 @@ async function measureEngines(
 /** Describes the settings under the same names that `engines` uses. */
 function describeConfig(options: TrialSettings, rows: readonly Row[]): Record<string, unknown> {
   const { workloads, engines, durability, load, cold, cacheBytes, shape, seed } = options;
+  // `offer` is the load model (open or closed loop), and `shape` is the timing of one trial.
   const { offer, ...loadSettings } = load;
   const { name, valueBytes, compressionRatio, records } = workloads[0]!;
   const sample = createWorkloadByName(name, {

@@ -44,7 +44,10 @@ import { START_FIELDS, type StartSpec } from "./spec.ts";
 export interface StartOptions {
   /** The output folder, which also holds the temporary data during the run. */
   readonly out: string;
-  /** Called when a comparison ends. The comparison's name is empty if it is the only one. */
+  /**
+   * Receives the recommended engine for each workload when a comparison ends. There is one
+   * comparison per combination of the listed settings; its name is empty if it is the only one.
+   */
   readonly onChoices?: (choices: Choices, comparison: string) => void;
 }
 
@@ -88,6 +91,7 @@ export async function prepareStart(
   warnIfTooFewCores(session, cores);
   const trialSeconds = seconds / ROUNDS_MIN / Math.max(1, found.length);
   const comparisons = variants.map(({ run, factors }) => {
+    // The "shape" of a trial is its warm-up and measurement time.
     const shape = chooseTrialTiming(trialSeconds, run.workloads.length);
     return { settings: { ...run, engines: found, shape }, factors, name: formatFactors(factors) };
   });

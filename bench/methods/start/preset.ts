@@ -29,8 +29,8 @@ export interface PresetComparison {
 const DATA_PER_CACHE = 2;
 
 /**
- * Limits the records per second of the time budget, so that loading takes only a small part of a
- * short run.
+ * The maximum number of records to load per second of the time budget, so that loading takes only a
+ * small part of a short run.
  */
 const RECORDS_PER_SECOND = 1000;
 
@@ -45,6 +45,7 @@ export function readComparison(experiment: Experiment, seconds: number): PresetC
     const expected = { ...first, engine: run.engine, engineSettings: {}, workload };
     assert.deepStrictEqual(run, expected, INVALID_PRESET_MESSAGE);
   }
+  // `offer` is the load model: a closed or an open loop.
   const { durability, clients, offer, cacheBytes } = first;
   const { valueBytes } = first.workload;
   const targetRecords = Math.ceil((DATA_PER_CACHE * cacheBytes) / valueBytes);

@@ -38,5 +38,6 @@ export interface StartSpec {
   readonly engines?: string;
   readonly seconds: string;
   readonly quorumOperations?: string;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }

@@ -113,7 +113,8 @@ function describeEngine({ run }: YcsbRun, first: OpenedRun): EngineRun {
 
 /**
  * Records the resolved properties in place of the files and flags that they came from. Flags that
- * list several values are kept as given.
+ * list several values are kept as given. `inForce` holds the effective value of each property, and
+ * `p`, `P` and `l` are YCSB's flags of those names.
  */
 function recordProperties({ resolved, factors }: YcsbRun) {
   const isList = { threadcount: "clients" in factors, target: "rate" in factors };

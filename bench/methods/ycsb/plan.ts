@@ -45,6 +45,7 @@ export interface YcsbPlan {
 export interface YcsbRun {
   /** The spec, with each list reduced to this run's value. */
   readonly spec: YcsbSpec;
+  /** The settings, in the form of one part of an experiment file. */
   readonly part: PartSettings;
   readonly resolved: ResolvedProperties;
   readonly workload: CoreWorkload;
@@ -155,14 +156,17 @@ function planRun(
       ...(seconds > 0 && { seconds }),
     },
     spin: client.spinSleep,
+    // The load model. As in YCSB, each client of an open loop follows its own schedule.
     offer: run.offer.kind === "closed" ? run.offer : { ...run.offer, schedule: "client" },
     insertRetry: {
       limit: client.insertRetryLimit,
       keepGoing: client.insertKeepGoing,
       pauseSec: client.insertRetryIntervalSec,
     },
+    // A fatal error ends the run but keeps the measurements made so far.
     keepsFailed: true,
     notes: listCoreWorkloadNotes(workload),
+    // `finds` is the expected state of the store: empty, or as the previous phase left it.
     ...(phase === "load" ? { finds: "empty", isLoad: true } : { finds: "as-left" }),
   };
 }

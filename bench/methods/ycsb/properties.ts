@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import path from "node:path";
-import { WorkloadError } from "../../../workloads/errors.ts";
+import { joinClauses, WorkloadError } from "../../../workloads/errors.ts";
 import { mergeProperties } from "../../../workloads/properties.ts";
 import {
   type ResolvedProperties,
@@ -82,14 +82,9 @@ function formatPropertyErrors(
   // Errors on the command line have no file name and come first.
   const sorted = [...byFile].toSorted(([a], [b]) => Number(a !== "") - Number(b !== ""));
   const parts = sorted.map(([file, errors]) => {
-    return (file === "" ? "" : `${file}: `) + joinMessages([...new Set(errors.map(format))]);
+    return (file === "" ? "" : `${file}: `) + joinClauses([...new Set(errors.map(format))]);
   });
-  return joinMessages(parts);
-}
-
-/** Separates the messages with semicolons, except after a question such as `did you mean "x"?`. */
-function joinMessages(messages: readonly string[]): string {
-  return messages.reduce((text, next) => `${text}${text.endsWith("?") ? "" : ";"} ${next}`);
+  return joinClauses(parts);
 }
 
 /** Throws UsageError with the name of the file if it is invalid. */

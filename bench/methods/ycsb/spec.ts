@@ -83,7 +83,10 @@ export const YCSB_FIELDS = {
   run: new SpecFields("ycsb run", ALL_OWN_FIELDS, { ...PHASE_SETTINGS.run, ...CLUSTER_SETTINGS }),
 };
 
-/** A spec with defaults applied. At run time it also holds the fields of `RUN_SETTINGS`. */
+/**
+ * A spec with defaults applied. At run time it also holds the fields of `RUN_SETTINGS`. The fields
+ * are named after their flags, which `OWN_FIELDS` describes.
+ */
 export interface YcsbSpec extends ClusterSpec {
   readonly engine?: string;
   readonly dir?: string;
@@ -101,6 +104,7 @@ export interface YcsbSpec extends ClusterSpec {
   readonly load?: true;
   readonly t?: true;
   readonly watch?: true;
+  /** Whether to embed the source of the user's modules in the result. */
   readonly withCode?: true;
 }
 

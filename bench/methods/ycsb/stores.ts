@@ -1,5 +1,5 @@
 // Opens the store of each run in this process: an engine, a cluster of engines, or the connection
-// to a cluster or a database.
+// to a cluster or a database. A "kept" store is one whose data remains after the run.
 
 import path from "node:path";
 import type { Connection, ConnectOptions } from "../../../cluster/transport/grpc/connect.ts";
@@ -79,6 +79,7 @@ export class YcsbStores {
     const hasExistingData = phase === "run" && (!startsServer || this.#usedAddresses.has(address));
     this.#usedAddresses.add(address);
     const store = await this.#findStore(planned, address, hasExistingData);
+    // `place` has the addresses of a remote store, and is undefined for a store in this process.
     const { module, place } = store;
     if (planned.run.cores !== undefined && place === undefined && !supportsThreads(module)) {
       throw createSingleThreadError(spec.engine!);
@@ -141,6 +142,7 @@ export class YcsbStores {
     const engine = await loadMeasuredEngine(spec.engine!);
     checkClusterFolder({
       dir: spec.dir ?? ".",
+      // The name or path that the user gave, which may differ from the engine's own name.
       asked: spec.engine!,
       engine: engine.name,
       cluster,

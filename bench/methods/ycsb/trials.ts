@@ -52,7 +52,10 @@ export async function measureRuns(
   return { rows, opened, failure };
 }
 
-/** Describes a run for the estimate of the remaining time. */
+/**
+ * Describes a run for the estimate of the remaining time. `isLoaded` means that no time is needed
+ * to load records before the run.
+ */
 function describeWork({ runs, startsServer }: YcsbPlan, index: number): EstimatedRun {
   const { run } = runs[index]!;
   if (run.isLoad) {
@@ -119,7 +122,7 @@ async function hasFirstInsert(
     warmupOperations: 0,
     latency: false,
     notFoundFails: true,
-    // An unresponsive store is reported by the run itself, not by this probe.
+    // Do not throw on a fatal error: the run itself reports an unresponsive store, not this probe.
     keepsFailed: true,
   });
   return perOperation.some(({ returns }) => (returns.OK ?? 0) > 0);
