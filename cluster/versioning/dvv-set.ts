@@ -20,7 +20,10 @@
 
 import type { NodeId } from "../runtime.ts";
 
-/** The source of events, which numbers them: a node in one of its epochs (replica-versions.ts). */
+/**
+ * The source of events, which numbers them: a node in one of its epochs. An epoch is an incarnation
+ * number: a node takes a new one whenever it may have lost its counter (replica-versions.ts).
+ */
 export interface Actor {
   readonly node: NodeId;
   /** 0 to 2^53 - 1. */

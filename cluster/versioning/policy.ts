@@ -106,7 +106,10 @@ export interface ConflictPolicy {
   update(stored: DvvSet | undefined, write: PolicyWrite): UpdateResult;
   merge(a: DvvSet, b: DvvSet): DvvSet;
   /**
-   * Whether a merge would yield the incoming set, determined from the encoded bytes (dominance.ts).
+   * Returns whether `incoming` dominates the stored set, so that a merge would yield `incoming`.
+   * This fast path compares the encoded bytes (dominance.ts), and may give false negatives. The
+   * stored set begins at offset `storedAt`; `ownEpoch` is the epoch under which this replica
+   * numbers its writes of the key.
    */
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean;
   read(set: DvvSet): SiblingsAndContext;
@@ -147,13 +150,13 @@ abstract class SiblingPolicy implements ConflictPolicy {
   readonly lostUpdates = 0;
   readonly #siblingsMax: number;
   /** The option `requestMemory`: how many request ids are retained per actor. */
-  protected readonly memory: number;
+  protected readonly retainedRequests: number;
 
   constructor(options: PolicyOptions) {
     this.#siblingsMax = options.siblingsMax ?? SIBLINGS_MAX;
-    this.memory = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
+    this.retainedRequests = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
     assert(this.#siblingsMax >= 1, "siblingsMax is at least 1");
-    assert(this.memory >= 0, "requestMemory is at least 0");
+    assert(this.retainedRequests >= 0, "requestMemory is at least 0");
   }
 
   /**
@@ -183,7 +186,10 @@ abstract class SiblingPolicy implements ConflictPolicy {
       return { outcome: "refused", siblings, siblingsMax: this.#siblingsMax };
     }
     const remaining = this.discard(set.entries, context);
-    const entries = trim(event(remaining, write.actor, createVersion(write)), this.memory);
+    const entries = trim(
+      event(remaining, write.actor, createVersion(write)),
+      this.retainedRequests,
+    );
     const { node, epoch } = write.actor;
     const dot = { node, epoch, counter: getActorCounter(entries, write.actor) };
     const updated = { entries, anonymous: NONE };
@@ -191,11 +197,18 @@ abstract class SiblingPolicy implements ConflictPolicy {
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    return { entries: syncRequests(a.entries, b.entries, this.memory), anonymous: NONE };
+    return { entries: syncRequests(a.entries, b.entries, this.retainedRequests), anonymous: NONE };
   }
 
   isPast(stored: Uint8Array, storedAt: number, incoming: Uint8Array, ownEpoch: number): boolean {
-    return isEncodedSetDominated(this.tag, stored, storedAt, incoming, this.memory, ownEpoch);
+    return isEncodedSetDominated(
+      this.tag,
+      stored,
+      storedAt,
+      incoming,
+      this.retainedRequests,
+      ownEpoch,
+    );
   }
 
   read(set: DvvSet): SiblingsAndContext {
@@ -225,7 +238,7 @@ class DvvPolicy extends SiblingPolicy {
     stored: readonly DvvEntry[],
     context: readonly DvvEntry[],
   ): readonly DvvEntry[] {
-    return syncRequests(stored, context, this.memory);
+    return syncRequests(stored, context, this.retainedRequests);
   }
 }
 
@@ -238,7 +251,8 @@ class VectorClockPolicy extends SiblingPolicy {
     context: readonly DvvEntry[],
   ): readonly DvvEntry[] {
     const order = compareClocks(context, stored);
-    if (order === "after" || order === "equal") return syncRequests(stored, context, this.memory);
+    if (order === "after" || order === "equal")
+      return syncRequests(stored, context, this.retainedRequests);
     // The writer has not seen everything, so every sibling stays. Events that only the writer has
     // seen are added only for actors without a live sibling: for the other actors, advancing the
     // counter past a sibling would require distinguishing the sibling from the events in between.
@@ -248,7 +262,7 @@ class VectorClockPolicy extends SiblingPolicy {
         current === undefined || (current.counter < entry.counter && !current.slots.some(isLive))
       );
     });
-    return syncRequests(stored, known, this.memory);
+    return syncRequests(stored, known, this.retainedRequests);
   }
 }
 
@@ -295,15 +309,15 @@ const MAX_DRIFT_MS = 10_000;
 class LastWriteWinsPolicy implements ConflictPolicy {
   readonly name = "lww";
   readonly #clock: HybridClock;
-  readonly #memory: number;
+  readonly #retainedRequests: number;
   readonly #isWallClock: boolean;
   #lostUpdates = 0;
 
   constructor(options: PolicyOptions) {
     this.#clock = new HybridClock(options.maxDriftMs ?? MAX_DRIFT_MS);
-    this.#memory = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
+    this.#retainedRequests = options.requestMemory ?? DEFAULT_RETAINED_REQUESTS;
     this.#isWallClock = options.isWallClock === true;
-    assert(this.#memory >= 0, "requestMemory is at least 0");
+    assert(this.#retainedRequests >= 0, "requestMemory is at least 0");
   }
 
   get lostUpdates(): number {
@@ -333,7 +347,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
       "I2: a new version is newer than the stored one",
     );
     const written = newWithContext(context?.entries ?? NONE, version);
-    const updated = this.#reduce(update(written, set, actor, this.#memory));
+    const updated = this.#reduce(update(written, set, actor, this.#retainedRequests));
     const { node, epoch } = actor;
     const dot = { node, epoch, counter: getActorCounter(updated.entries, actor) };
     return { outcome: "written", set: updated, dot, siblings: 1 };
@@ -354,7 +368,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   }
 
   merge(a: DvvSet, b: DvvSet): DvvSet {
-    return this.#reduce(sync(a, b, this.#memory));
+    return this.#reduce(sync(a, b, this.#retainedRequests));
   }
 
   /**
@@ -368,7 +382,7 @@ class LastWriteWinsPolicy implements ConflictPolicy {
   /** Reduces the set to its newest version, and counts the dropped versions as lost updates. */
   #reduce(set: DvvSet): DvvSet {
     if (countLiveVersions(set) <= 1) return set;
-    const reduced = lww(isNotNewer, set, this.#memory);
+    const reduced = lww(isNotNewer, set, this.#retainedRequests);
     const winner = findLiveVersion(reduced)!;
     for (const { slots } of set.entries) {
       for (const slot of slots) {

@@ -1,7 +1,8 @@
-// The versioning logic of one replica: it turns a client's write into an event of its own, and
-// merges versions that other nodes send. Each operation takes the stored record of the key, and
-// returns the new record. The caller holds the key's lock from the engine read to the engine write,
-// or does both in the same event-loop tick.
+// The versioning logic of one replica: it turns a client's write into an event of its own (a
+// numbered write), and merges versions that other nodes send. An epoch here is an incarnation
+// number of this replica (`ActorEpochs`), not the epoch of the ring. Each operation takes the
+// stored record of the key, and returns the new record. The caller holds the key's lock from the
+// engine read to the engine write, or does both in the same event-loop tick.
 //
 //   record := own set       own: the epoch under which this replica numbers its writes of the key,
 //                           0 for none yet; set as in codec.ts. Only the set is ever sent.
@@ -47,7 +48,9 @@ interface ReplicaVersionsOptions {
   readonly policy: ConflictPolicy;
   readonly epochs: ActorEpochs;
   readonly mode?: EpochMode;
-  /** A simulation can end epochs early with these probes. */
+  /**
+   * Fault injection hooks, with which a simulation forces a new epoch, or enables a deliberate bug.
+   */
   readonly probes?: NodeProbes;
 }
 
@@ -86,7 +89,7 @@ export class ReplicaVersions {
   readonly #node: NodeId;
   readonly #usesEpochs: boolean;
   readonly #probes: NodeProbes | undefined;
-  /** Epochs of this run that must not be used again. */
+  /** Epochs allocated since this node started that must not be used again. */
   readonly #abandoned = new Set<number>();
 
   constructor(options: ReplicaVersionsOptions) {
@@ -135,6 +138,7 @@ export class ReplicaVersions {
       epochReader.bytes = stored;
       epochReader.at = 0;
       const ownEpoch = epochReader.number();
+      // Fast path: the incoming set dominates the stored one, and so replaces it.
       if (this.#policy.isPast(stored, epochReader.at, incoming, ownEpoch)) {
         return { record: encodeRecord(ownEpoch, incoming), isChanged: true, hadLostEvents: false };
       }
@@ -156,8 +160,8 @@ export class ReplicaVersions {
   }
 
   /**
-   * Retires the epoch of a record from `coordinate` that the engine failed to store: neither this
-   * run nor a later one uses that epoch again.
+   * Retires the epoch of a record from `coordinate` that the engine failed to store: that epoch is
+   * never used again, even after a restart.
    */
   abandon(record: Uint8Array): void {
     const { own: ownEpoch } = this.#decode(record);

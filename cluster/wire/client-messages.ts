@@ -1,5 +1,7 @@
 // Encodes and decodes the messages between a client and its coordinator, field by field as in
-// message.ts.
+// message.ts. In a request, `epoch` is the version of the client's copy of the ring. A write also
+// has two fields for deduplicating retries: `openFrom`, the lowest number among the client's
+// unfinished requests, and `aloneMs`, how long the client promises not to send a retry.
 
 import type { RetryInfo } from "../consensus/request.ts";
 import { CLUSTER_ERROR_CODES } from "../errors.ts";
@@ -185,8 +187,8 @@ function readHeader(reader: ByteReader): RequestHeader {
 }
 
 /**
- * Writes the fields that order the attempts of a write (`RetryInfo`). `aloneMs`, the time without a
- * competing attempt, is rounded down so that it is not overestimated.
+ * Writes the fields for deduplicating retries (`RetryInfo`). `aloneMs` is rounded down, so that the
+ * time without a retry is not overestimated.
  */
 function writeAttemptOrder({
   id,
@@ -225,7 +227,10 @@ function readConsistency(reader: ByteReader): Consistency {
   };
 }
 
-/** Bits: 1 fan-out r, 2 no digests, 4 blocking repair, 8 no repair, 16 hedge. */
+/**
+ * Bits: 1 query only R replicas, 2 no digests, 4 blocking read repair, 8 no read repair, 16 hedged
+ * reads.
+ */
 function writeMode({ fanOut, digests, repair, hedge }: ReadMode): void {
   writer.number(
     (fanOut === "r" ? 1 : 0) |

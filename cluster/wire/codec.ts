@@ -18,7 +18,7 @@
 //   entry       := bytes list bytes? error      in a manyAnswer message
 //
 // For example, `24 ac 02 03 01 75 02 68 69 03 01 00 ff 00` in hexadecimal is: merge, number 300,
-// epoch 3, keyspace "u", key "hi", the set 01 00 ff, and no `standsInFor`.
+// epoch 3, keyspace "u", key "hi", the set 01 00 ff, and no hint (`standsInFor`).
 //
 // Downsides: lengths precede their data, so space for a message is reserved at an upper bound of
 // its size; and a field cannot be added to a kind without defining a new kind.

@@ -9,7 +9,10 @@ import type { Consistency } from "../replication/consistency.ts";
 import type { NodeId } from "../runtime.ts";
 import type { RequestId } from "../versioning/dvv-set.ts";
 
-/** The first byte of a message. */
+/**
+ * The first byte of a message. Each kind is documented at its interface below; the last five at
+ * `PayloadKind`.
+ */
 export const Kind = {
   get: 1,
   put: 2,
@@ -52,7 +55,7 @@ export interface ReadMode {
 interface ClientRequestHeader {
   /** The client's id for this attempt; the response echoes it. */
   readonly attempt: number;
-  /** The epoch of the client's copy of the ring; 0 if it has none. */
+  /** The epoch (version) of the client's copy of the ring; 0 if it has none. */
   readonly epoch: number;
   readonly keyspace: string;
   /** How long the client will wait after sending, in ms. */
@@ -122,7 +125,7 @@ export interface AnsweredBy {
 export interface AnswerMessage {
   readonly kind: typeof Kind.answer;
   readonly attempt: number;
-  /** Undefined on success. */
+  /** Undefined on success. `fate` is whether a failed write may still have taken effect. */
   readonly error:
     | { readonly code: ClusterErrorCode; readonly text: string; readonly fate: WriteFate }
     | undefined;
@@ -264,9 +267,10 @@ export interface PayloadMessage {
 }
 
 /**
- * - `consensus`: the registers of linearizable keyspaces, and the register for the ring's plan
+ * - `consensus`: the consensus registers of linearizable keyspaces, and the one that decides ring
+ *   changes
  * - `entropy`: anti-entropy, which compares replicas
- * - `plan`: the ownership of keys
+ * - `plan`: changes of the ring, that is, of which nodes own which keys
  * - `membership`: the members of the cluster, and which of them are up
  * - `scaling`: load reports for the autoscaler
  */

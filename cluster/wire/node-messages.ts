@@ -1,4 +1,6 @@
-// Encodes and decodes the messages between nodes, field by field as in message.ts.
+// Encodes and decodes the messages between nodes, field by field as in message.ts. In a request,
+// `epoch` is the version of the sender's ring, and `standsInFor` is the primary replica for which a
+// fallback node stores a hinted write. A "scan part" is one node's portion of a range scan.
 
 import {
   type ByteReader,
