@@ -33,7 +33,7 @@ export interface PackedBatch<Memory extends ArrayBufferLike = ArrayBuffer> {
 
 export class WriteBatch implements Batch {
   #buffer = createRecordBuffer(1024);
-  #used = 0;
+  #usedBytes = 0;
   #ends = new Uint32Array(3 * 16);
   #count = 0;
   #byteLength = 0;
@@ -69,9 +69,9 @@ export class WriteBatch implements Batch {
     checkBytes("value", value);
     const { length } = value;
     this.#append(key, length);
-    this.#buffer.bytes.set(value, this.#used);
-    this.#used += length;
-    this.#ends[this.#count * 3 - 1] = this.#used;
+    this.#buffer.bytes.set(value, this.#usedBytes);
+    this.#usedBytes += length;
+    this.#ends[this.#count * 3 - 1] = this.#usedBytes;
     this.#byteLength += length;
     if (length > this.#valueBytesMax) this.#valueBytesMax = length;
     return this;
@@ -137,7 +137,7 @@ export class WriteBatch implements Batch {
 
   /** Returns a copy of the operations as plain data. */
   pack(): PackedBatch {
-    const bytes = new Uint8Array((this.#used + 3) & ~3);
+    const bytes = new Uint8Array((this.#usedBytes + 3) & ~3);
     bytes.set(this.#buffer.bytes.subarray(0, bytes.length));
     return { bytes, ends: this.#ends.slice(0, this.#count * 3) };
   }
@@ -153,7 +153,7 @@ export class WriteBatch implements Batch {
     if (ends.length > this.#ends.length) this.#ends = new Uint32Array(ends.length);
     this.#buffer.bytes.set(bytes);
     this.#ends.set(ends);
-    this.#used = bytes.length;
+    this.#usedBytes = bytes.length;
     this.#count = ends.length / 3;
     for (let i = 0; i < this.#count; i++) {
       const keyLength = this.keyLength(i);
@@ -166,7 +166,7 @@ export class WriteBatch implements Batch {
   }
 
   clear(): void {
-    this.#used = 0;
+    this.#usedBytes = 0;
     this.#count = 0;
     this.#byteLength = 0;
     this.#keyBytesMax = 0;
@@ -177,12 +177,12 @@ export class WriteBatch implements Batch {
   #append(key: Uint8Array, valueLength: number): void {
     checkBytes("key", key);
     // Rounds up by adding: masking the offset would give a negative number from 2 GiB on.
-    const start = this.#used + (-this.#used & 3);
+    const start = this.#usedBytes + (-this.#usedBytes & 3);
     const needed = start + key.length + valueLength;
     assert(needed < DELETE_MARK, "I2: a batch stays below 4 GiB");
     if (needed > this.#buffer.bytes.length) {
       const larger = createRecordBuffer(Math.max(needed, this.#buffer.bytes.length * 2));
-      larger.bytes.set(this.#buffer.bytes.subarray(0, this.#used));
+      larger.bytes.set(this.#buffer.bytes.subarray(0, this.#usedBytes));
       this.#buffer = larger;
     }
     if (this.#count * 3 === this.#ends.length) {
@@ -193,9 +193,9 @@ export class WriteBatch implements Batch {
     const { bytes } = this.#buffer;
     if (key.length > LOOP_BYTES_MAX) bytes.set(key, start);
     else for (let i = 0; i < key.length; i++) bytes[start + i] = key[i]!;
-    this.#used = start + key.length;
+    this.#usedBytes = start + key.length;
     this.#ends[this.#count * 3] = start;
-    this.#ends[this.#count * 3 + 1] = this.#used;
+    this.#ends[this.#count * 3 + 1] = this.#usedBytes;
     this.#byteLength += key.length;
     if (key.length > this.#keyBytesMax) this.#keyBytesMax = key.length;
     this.#count++;

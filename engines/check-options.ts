@@ -1,6 +1,6 @@
 // Rejects engine options of the wrong type, and misspelled option names. A JavaScript caller has no
 // compiler to catch these, and a store that ignored `durabilty: "sync"` would lose acknowledged
-// writes.
+// writes. Each option is documented at `EngineOptions` in engine.ts.
 
 import { inspect } from "node:util";
 import type { EngineOptions } from "./engine.ts";

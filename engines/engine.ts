@@ -114,7 +114,10 @@ export interface EngineOptions {
   readonly fileSystem: FileSystem;
   /** Throws ENGINE_NOT_FOUND, and creates nothing, when the folder has no data. */
   readonly errorIfMissing: boolean;
-  /** The total size of caches for data from disk and of in-memory tails, in bytes. */
+  /**
+   * The total size, in bytes, of the caches for data from disk and of the in-memory copy of the
+   * most recently written part of the log (the tail).
+   */
   readonly cacheBytes: number;
   /**
    * `one`: at `os` and `memory` a write is complete when the call returns. `tick`: all writes made
@@ -327,8 +330,8 @@ export interface Engine {
   readonly supports: Capabilities;
   readonly durability: Durability;
   /**
-   * Whether `get` already sees every write whose call has returned, including writes that are not
-   * acknowledged yet. It may be temporarily false while writes are stalled. Default: false.
+   * Whether unacknowledged writes are visible: `get` already sees every write whose call has
+   * returned. It may be temporarily false while writes are stalled. Default: false.
    */
   readonly showsWrites?: boolean;
   /** The newest value, or undefined when the key is absent. An empty value is not undefined. */
@@ -437,7 +440,10 @@ export type SettingSpec = BooleanSetting | IntegerSetting | ChoiceSetting | Modu
  */
 export type SettingSpecs = Readonly<Record<string, SettingSpec>>;
 
-/** A named group of settings that helps some workloads, and that `choose --try` can benchmark. */
+/**
+ * A named group of settings that helps some workloads, and that the command `ringbench choose
+ * --try` can benchmark.
+ */
 export interface EngineProfile {
   /** Letters, digits and hyphens; unique among the profiles of the engine. */
   readonly name: string;

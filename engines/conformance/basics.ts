@@ -151,6 +151,7 @@ export const basicsCases: readonly ConformanceCase[] = [
       for (let i = 0; i < 20; i++) {
         const isDelete = i % 7 === 3;
         writes.push(isDelete ? engine.delete(key) : engine.put(key, makePattern(i, 20)));
+        // Only engines that set `showsWrites` let reads see unacknowledged writes.
         if (engine.showsWrites !== true) continue;
         const expected = isDelete ? undefined : makePattern(i, 20);
         expectBytes(await engine.get(key), expected, `get right after write ${i}`);

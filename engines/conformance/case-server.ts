@@ -26,6 +26,7 @@ import type { Outcome } from "./suite.ts";
 export type ServerLine =
   | {
       readonly kind: "loaded";
+      /** The metadata of the subject: the engine or compaction policy under test. */
       readonly facts: SubjectInfo;
       readonly cases: readonly ListedCase[];
     }

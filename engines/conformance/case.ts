@@ -153,7 +153,10 @@ export interface ConformanceOptions {
   readonly seed?: number;
   /** Default: 1 MiB, which is small enough that engines use the disk. */
   readonly cacheBytes?: number;
-  /** Default: `one`. The crash cases run with both values. */
+  /**
+   * Whether writes are logged one by one (`one`, the default) or grouped per event-loop tick
+   * (`tick`). The crash cases run with both values.
+   */
   readonly writeGrouping?: EngineOptions["writeGrouping"];
   readonly settings?: EngineOptions["settings"];
   /**

@@ -1,5 +1,6 @@
 // Kills a writing process with kill -9 at each durability level, and reopens the store. A prefix of
-// the writes must survive, including all acknowledged ones (rule R6 in engines/engine.ts).
+// the writes must survive, including all acknowledged ones (rule R6 in engines/engine.ts). Each
+// level runs with writes logged one by one (`one`), and grouped per event-loop tick (`tick`).
 
 import { DURABILITIES, type Durability } from "../engine.ts";
 import type { CaseContext, ConformanceCase } from "./case.ts";

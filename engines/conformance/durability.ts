@@ -1,6 +1,6 @@
 // Uses a simulated disk to test guarantees that killing a process cannot test: the state after a
-// power loss at the levels `group` and `sync` (rule R6 in engines/engine.ts), and a batch that is
-// interrupted at each of its writes.
+// power loss at the durability levels `group` (group commit) and `sync` (one sync per write; rule
+// R6 in engines/engine.ts), and a batch that is interrupted at each of its writes.
 //
 // An engine that does not use `options.fileSystem` cannot be tested in this way; the cases then
 // throw InconclusiveError.

@@ -78,7 +78,7 @@ export class EndFailure extends ConformanceFailure {
   /** @param how "exit code N", or the name of the signal */
   constructor(how: string, stderr: string) {
     super(`the process ended (${how})${stderr === "" ? "" : `: ${stderr}`}`);
-    this.name = "EndFailure";
+    this.name = "ProcessExitFailure";
     this.isInterrupted = ["SIGINT", "SIGTERM", "SIGHUP"].includes(how);
   }
 }

@@ -31,7 +31,7 @@ export interface ListedCase {
   readonly rule: string;
   /** The text of the rule. */
   readonly ruleText: string;
-  /** The capabilities declared in `supports` that the case tests. */
+  /** The capabilities that the engine claims in `supports`, and that the case tests. */
   readonly claims: readonly string[];
 }
 
@@ -98,7 +98,7 @@ async function loadEngineSubject(specifier: string, options: ConformanceOptions)
   return {
     info: { name, description, supports, version: module.version() },
     cases: conformanceCases().map((testCase) => ({
-      ...judgedCase(testCase),
+      ...judgedCase(testCase), // The name, rule and tested capabilities of the case.
       ruleText: RULES[testCase.rule],
     })),
     run: (caseName) => runConformanceCase(byName.get(caseName)!, module, options),

@@ -94,7 +94,8 @@ export function conformanceCases(): readonly ConformanceCase[] {
 
 /**
  * Returns the description of a case as it appears in its result: name, rule and tested
- * capabilities. The name of this function is part of the public API.
+ * capabilities. Despite its name, which is part of the public API, this function does not run or
+ * evaluate the case.
  */
 export function judgedCase(testCase: ConformanceCase): ConformanceCaseInfo {
   return { name: testCase.name, rule: testCase.rule, claims: listTestedCapabilities(testCase) };

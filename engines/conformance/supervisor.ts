@@ -1,6 +1,6 @@
-// Runs the conformance cases for a module in a child process (case-server.ts), with a deadline for
-// each case. If the module hangs, crashes or exits the process, the case fails, and the next case
-// runs in a new process.
+// Runs the conformance cases for a module (the subject: an engine or a compaction policy) in a
+// child process (case-server.ts), with a deadline for each case. If the module hangs, crashes or
+// exits the process, the case fails, and the next case runs in a new process.
 
 import { EngineError, type EngineErrorCode } from "../errors.ts";
 import type { ServerLine } from "./case-server.ts";

@@ -29,9 +29,9 @@ export type EngineThreadRequest =
   | { readonly kind: "watch"; readonly keys: readonly [string, string] }
   /** Writes increasing numbers to the key until stopped. */
   | { readonly kind: "write"; readonly key: string }
-  /** `snapshot` opens a snapshot, and `openSnapshot` reads a key from that snapshot. */
+  /** `snapshot` opens a snapshot, and `getFromSnapshot` reads a key from that snapshot. */
   | { readonly kind: "snapshot" }
-  | { readonly kind: "past"; readonly key: string }
+  | { readonly kind: "getFromSnapshot"; readonly key: string }
   | { readonly kind: "close" };
 
 /** The result of a request as a string, or the code of its error. */
@@ -89,7 +89,7 @@ async function execute(
     case "snapshot":
       openSnapshot = attached.snapshot();
       return read(attached, "key", openSnapshot);
-    case "past":
+    case "getFromSnapshot":
       return read(attached, request.key, openSnapshot);
     case "close":
       await attached.close();

@@ -169,7 +169,7 @@ export const threadsCases: readonly ConformanceCase[] = [
       await thread.request({ kind: "snapshot" });
       await putText(engine, "key", "new");
       await thread.request({ kind: "put", key: "key", value: "newer" });
-      const snapshotValue = await thread.request({ kind: "past", key: "key" });
+      const snapshotValue = await thread.request({ kind: "getFromSnapshot", key: "key" });
       expect(
         snapshotValue === "old",
         () => `the snapshot returned ${snapshotValue} instead of "old" after later writes`,

@@ -1,6 +1,6 @@
-// Checks the optional files of a hash log: the hint files and live.hint. The engine silently
-// ignores them if they are damaged; only this check, which is part of verifying a folder, reports
-// the damage.
+// Checks the optional files of a hash log: the Bitcask-style hint files, and live.hint, a bitmap of
+// the records that were live at the last clean close. The engine silently ignores them if they are
+// damaged; only this check, which is part of verifying a folder, reports the damage.
 //
 // Unlike recovery, it reads the files in chunks, because a hint may be half as large as its
 // segment, and live.hint grows with the store.
@@ -35,7 +35,10 @@ interface HintFilesReport {
   readonly keys: number | undefined;
 }
 
-/** Checks the optional files of a hash log; `listed` is undefined when its segments are damaged. */
+/**
+ * Checks the optional files of a hash log. `listed` holds the segments in the manifest, and is
+ * undefined when the segments are damaged.
+ */
 export function checkHintFiles(
   fileSystem: FileSystem,
   dir: string,

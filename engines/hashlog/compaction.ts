@@ -10,7 +10,9 @@
 //  4. At the end nothing points into a victim, and the manifest drops all of them at once. Their
 //     tombstones can be dropped too, because the records that they delete were also in victims.
 //
-// Other work runs between increments of 256 KiB. Until step 4 the disk holds both copies.
+// Other work runs between increments of 256 KiB. Until step 4 the disk holds both copies. In an
+// index entry, the words `a`, `b` and `c` are the segment's slot, the record's offset and the
+// value's length. `table.listed` holds the segments that are in the manifest.
 //
 // Invariants:
 //  I1. During an increment no write can be rolled back, so skipped records stay dead.
@@ -32,6 +34,7 @@ const PICK_WORDS = 4;
 export interface HashLogCompactionDeps {
   readonly store: MergeContext;
   readonly order: OrderedIndex;
+  /** Reads runs of adjacent records with one system call each. */
   readonly reader: RunReader;
   readonly segmentSizeBytes: number;
   /** The id of the EngineEvent that reports this compaction. */

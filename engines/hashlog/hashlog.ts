@@ -92,10 +92,12 @@ class HashLog extends LoggedEngine {
   readonly name = "hashlog";
   override readonly supports = CAPABILITIES;
   readonly #settings: HashLogSettings;
+  /** Its `listed` segments are in the manifest; `retired` ones are kept only for snapshots. */
   readonly #segments: SegmentTable;
   readonly #hints: HintFileManager;
   readonly #merger: Merger;
   readonly #store: MergeContext;
+  /** Keeps the most recently written part of the log in memory, for reads and overwrites. */
   readonly #tail: HotTail;
   readonly #reader: RecordReader;
   readonly #recovery: Record<string, number | string | boolean>;

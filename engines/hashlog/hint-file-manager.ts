@@ -1,9 +1,11 @@
-// Manages the hint files (hint.ts) of the segments that this process writes. The hint of the active
-// segment grows with it under a temporary name. The hint of a sealed segment is published, that is,
-// renamed to its final name, once the segment is synced.
+// Manages the hint files (as in Bitcask: an index of a segment's keys; see hint.ts) of the segments
+// that this process writes. The hint of the active segment grows with it under a temporary name.
+// The hint of a sealed segment is published, that is, renamed to its final name, once the segment
+// is synced.
 //
-// At `group` and `sync`, segments are synced when they are sealed. At lower levels this class syncs
-// them, in the background if possible, so that only the last segments are scanned after a crash.
+// At the durability levels `group` and `sync`, segments are synced when they are sealed. At lower
+// levels this class syncs them, in the background if possible, so that only the last segments are
+// scanned after a crash.
 //
 // Invariants:
 //  I1. A hint gets its final name only after its entire segment is synced.

@@ -14,8 +14,9 @@
 // is the XXH32 of its payload, and the foot's checksum covers its preceding fields. Both are
 // seeded like those of records, with the file id and the offset in the hint.
 //
-// The fingerprint is that of the segment's last bytes (`computeSegmentFingerprint`). The sequence
-// numbers of all records are between minSequence and maxSequence.
+// A sync mark is a log record without key or value, which records that the preceding bytes were
+// synced. The fingerprint is a hash of the segment's last bytes (`computeSegmentFingerprint`). The
+// sequence numbers of all records are between minSequence and maxSequence.
 
 import assert from "node:assert";
 import path from "node:path";

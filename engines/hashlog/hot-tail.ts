@@ -1,6 +1,6 @@
 // Keeps the end of the log in memory. Values that are not written to the file yet are updated in
 // place, and full buffers stay cached after they were written. The output of merges is cached too,
-// if there is free capacity.
+// if there is free capacity. A "part" is one cached buffer, with its position in a file.
 //
 // Invariants:
 //  I1. The cached buffers take at most `budgetBytes` in total.
@@ -20,7 +20,7 @@ import type { VersionedIndex } from "../storage/versioned-index.ts";
 
 /**
  * Returns the log options for the tail. Records are updated in place only if writes are buffered:
- * at `memory`, or when they are committed in groups.
+ * at the durability level `memory`, or when they are committed in groups.
  */
 export function createHotTailOptions(
   { durability, writeGrouping }: EngineOptions,
@@ -48,7 +48,8 @@ export class HotTail {
   /**
    * Updates the newest record of key `id` in place with this value and sequence number. Returns
    * false unless the record is still unwritten, its value has the same length, and no snapshot may
-   * need it. `activeSlot` is the slot of the active segment.
+   * need it. `activeSlot` is the slot of the active segment. In an index entry, `a` is the slot of
+   * the record's segment, `b` its offset, and `c` the length of its value.
    */
   replace(id: number, value: Uint8Array, sequence: number, activeSlot: number): boolean {
     const { entries } = this.#versions.index;
@@ -153,7 +154,8 @@ export class TailCache extends TailParts {
 
   #release({ fileId, buffer }: TailPart): void {
     this.#usedBytes -= buffer.bytes.length;
-    // Another thread may still be reading a shared buffer, so it is not reused.
+    // Another thread may still be reading a shared buffer, so it is not reused. "tailEnd" notifies
+    // the other threads that the file's oldest buffer was evicted.
     if (this.#notify !== undefined) this.#notify({ kind: "tailEnd", fileId });
     else if (buffer.bytes.length === this.#bufferBytes && this.#free.length === 0) {
       this.#free.push(buffer);

@@ -45,7 +45,8 @@ export interface LiveRecords {
 
 /**
  * Writes live.hint and returns its size. The segment sizes must be final, and the index must not
- * point to any other segment.
+ * point to any other segment. In an index entry, `a` is the slot of the record's segment (0 for a
+ * deleted key), and `b` its offset.
  */
 export function writeLiveFile(
   fileSystem: FileSystem,

@@ -61,7 +61,7 @@ export class MergeOutput {
   readonly #store: MergeContext;
   readonly #hint: HintWriter;
   #buffer = createRecordBuffer(BUFFER_BYTES);
-  #used = 0;
+  #bufferedBytes = 0;
   readonly #moves: Uint32Array[] = [];
   #moveCount = 0;
   #moved = 0;
@@ -78,7 +78,7 @@ export class MergeOutput {
 
   /** The size of the file and its hint, including buffered bytes. */
   get sizeBytes(): number {
-    return this.segment.sizeBytes + this.#used + this.#hint.bytesWritten;
+    return this.segment.sizeBytes + this.#bufferedBytes + this.#hint.bytesWritten;
   }
 
   get bytesWritten(): number {
@@ -87,7 +87,7 @@ export class MergeOutput {
 
   /** The offset of the next record. */
   get endOffset(): number {
-    return this.segment.sizeBytes + this.#used;
+    return this.segment.sizeBytes + this.#bufferedBytes;
   }
 
   get movesLeft(): number {
@@ -96,14 +96,14 @@ export class MergeOutput {
 
   /** Copies a verified record of `length` bytes; returns its offset. Throws when a write fails. */
   append(from: RecordBuffer, at: number, length: number): number {
-    if (this.#used + length > this.#buffer.bytes.length) {
+    if (this.#bufferedBytes + length > this.#buffer.bytes.length) {
       this.#flush();
       if (length > this.#buffer.bytes.length) this.#buffer = createRecordBuffer(length);
     }
     const { segment } = this;
-    const offset = segment.sizeBytes + this.#used;
-    relocateRecord(from, at, this.#buffer, this.#used, length, segment.id, offset);
-    this.#used += length;
+    const offset = segment.sizeBytes + this.#bufferedBytes;
+    relocateRecord(from, at, this.#buffer, this.#bufferedBytes, length, segment.id, offset);
+    this.#bufferedBytes += length;
     const kind = kindAt(from, at);
     const keyLength = keyLengthAt(from, at);
     const sequence = sequenceAt(from, at);
@@ -152,7 +152,8 @@ export class MergeOutput {
 
   /**
    * Applies up to `count` moves to the index. No write may be pending, because its undo record
-   * holds the old index entry.
+   * holds the old index entry. In an index entry, `a` is the slot of the record's segment, `b` its
+   * offset, and `c` the length of its value.
    */
   applyMoves(versions: VersionedIndex, count: number): void {
     assert(
@@ -188,16 +189,16 @@ export class MergeOutput {
   }
 
   #flush(): void {
-    if (this.#used === 0) return;
+    if (this.#bufferedBytes === 0) return;
     const { file, id, sizeBytes } = this.segment;
     try {
-      file.writeSync(this.#buffer.bytes, 0, this.#used, sizeBytes);
+      file.writeSync(this.#buffer.bytes, 0, this.#bufferedBytes, sizeBytes);
     } catch (cause) {
       throw ioError(cause, `cannot write ${file.path}`, file.path);
     }
-    this.#store.onWritten(id, sizeBytes, this.#used, this.#buffer);
-    this.segment.sizeBytes += this.#used;
-    this.#used = 0;
+    this.#store.onWritten(id, sizeBytes, this.#bufferedBytes, this.#buffer);
+    this.segment.sizeBytes += this.#bufferedBytes;
+    this.#bufferedBytes = 0;
   }
 }
 

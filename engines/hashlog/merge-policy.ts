@@ -47,8 +47,9 @@ export function isMergeDue(deadBytes: number, allowedBytes: number): boolean {
 }
 
 /**
- * Returns the number of bytes to merge for each byte written. The merge ends when half of the slack
- * is used; the other half is reserved for the duration of syncs.
+ * Returns the number of bytes to merge for each byte written. `slackBytes` is the distance to the
+ * limit of dead bytes. The merge ends when half of the slack is used; the other half is reserved
+ * for the duration of syncs.
  */
 export function computeMergeRate(workBytes: number, slackBytes: number): number {
   if (slackBytes <= 0) return RATE_MAX;

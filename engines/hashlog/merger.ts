@@ -16,7 +16,8 @@
 //  drop  The victims are removed as soon as no snapshot reads them.
 //
 // A crash before `list` leaves unlisted outputs, and a crash after it leaves unlisted victims. The
-// next open removes them.
+// next open removes them. In an index entry, `a` is the slot of the record's segment (0 for a
+// deleted key), and `b` its offset.
 //
 // Invariants:
 //  I1. During a step no write can be rolled back, so a dead record stays dead.

@@ -1,6 +1,7 @@
 // Reads records by the index entries of their keys, from the cached tail of the log or else from
 // their segment. Records from files are verified: checksum, position and key. A `get` reads one
-// record; scans and compactions read runs of them.
+// record; scans and compactions read runs of adjacent records. A segment's slot is the number by
+// which index entries refer to it.
 
 import assert from "node:assert";
 import type { ScanChunk } from "../engine.ts";
@@ -128,7 +129,7 @@ export class RunReader {
   buffer = createRecordBuffer(512);
   /** The offsets in `buffer` of the records of the last `read`. */
   recordOffsets = new Uint32Array(8);
-  #used = 0;
+  #usedBytes = 0;
   bytesRead = 0;
 
   constructor(table: SegmentTable, writer: LogWriter, tails: TailCache, entries: () => EntryArena) {
@@ -144,7 +145,7 @@ export class RunReader {
    */
   read(picks: Uint32Array, count: number): void {
     if (this.recordOffsets.length < count) this.recordOffsets = new Uint32Array(count);
-    this.#used = 0;
+    this.#usedBytes = 0;
     const entries = this.#entries();
     for (let i = 0; i < count; ) {
       const slot = picks[i * 4 + 1]!;
@@ -231,13 +232,13 @@ export class RunReader {
    * data keeps its position.
    */
   #reserve(length: number): number {
-    const at = this.#used;
+    const at = this.#usedBytes;
     if (at + length > this.buffer.bytes.length) {
       const larger = createRecordBuffer(Math.max(at + length, this.buffer.bytes.length * 2));
       larger.bytes.set(this.buffer.bytes.subarray(0, at));
       this.buffer = larger;
     }
-    this.#used = at + length;
+    this.#usedBytes = at + length;
     return at;
   }
 }

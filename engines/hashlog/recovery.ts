@@ -1,8 +1,10 @@
-// Opens the segments of a store and builds the index.
+// Opens the segments of a store and builds the index. An index entry has three words: `a` is the
+// slot (number) of the record's segment, or 0 for a deleted key; `b` is the record's offset; `c` is
+// the length of its value.
 //
 // Steps:
 //  1. The manifest lists the segments. A missing one is an error.
-//  2. An intact hint provides the keys and positions of its segment. Segments without one, and
+//  2. An intact hint file provides the keys and positions of its segment. Segments without one, and
 //     parts that it does not cover, are scanned and verified record by record.
 //  3. After a clean close, live.hint marks the newest record of each key. Otherwise the record with
 //     the highest sequence number wins, regardless of its file.

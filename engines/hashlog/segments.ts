@@ -1,4 +1,5 @@
-// The segments of a store: their files, their order in the manifest, and their slots.
+// The segments of a store: their files, their order in the manifest, and their slots. A slot is the
+// small number by which index entries refer to a segment.
 //
 // Invariants:
 //  I1. The active segment is the last of the table and of the manifest. Outputs of merges are

@@ -12,7 +12,8 @@
 // does. So many writes wait briefly, instead of a few waiting for a long time. The fraction falls
 // as the spare space fills up, and so converges on the rate at which merging keeps up with writing.
 //
-// I3 and I4 refer to the invariants in lsm.ts.
+// I3 (writes apply in call order) and I4 (no write waits for a job that has failed) refer to the
+// invariants in lsm.ts.
 
 import assert from "node:assert";
 import { WriteBatch } from "../batch.ts";
@@ -59,7 +60,10 @@ export class BackPressure {
   stalls = 0;
   stallNs = 0;
 
-  /** @param runs the maximum number of tables that the policy leaves in level 0 */
+  /**
+   * @param runs the maximum number of sorted runs (tables) that the compaction policy leaves in
+   *        level 0
+   */
   constructor(options: EngineOptions, nextEventId: () => number, runs: number) {
     this.#options = options;
     this.#nextEventId = nextEventId;

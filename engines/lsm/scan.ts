@@ -132,7 +132,7 @@ interface CursorDeps {
   /** Returns a number that changes when the open sources become invalid. */
   readonly generation: () => number;
   readonly openSources: (reverse: boolean, start: Bound | undefined) => EntrySource[];
-  /** The pool to which the buffers of finished sources are returned. */
+  /** The pool of buffers for decoded entries (`EntryRun`). Finished sources return theirs to it. */
   readonly runs: RunPool;
   /** Returns a reader of large values. */
   readonly openValues: (reverse: boolean) => ValueReader;

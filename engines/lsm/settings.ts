@@ -30,7 +30,10 @@ export interface LsmSettings extends PlanSettings, TableOptions {
   /** The maximum bytes on disk per 100 bytes of live data while keys are being overwritten. */
   readonly spacePercentMax: number;
   readonly filter: FilterKind;
-  /** Whether smaller runs get more bits per key, and larger ones fewer. */
+  /**
+   * Whether the filters of smaller sorted runs get more bits per key, and those of larger runs
+   * fewer.
+   */
   readonly filterBitsByRun: boolean;
 }
 
@@ -44,7 +47,10 @@ function computeDefaultMemtableBytes({ cacheBytes }: SettingsInput): number {
 }
 
 const TABLE_BYTES_DEFAULT = 16 * MIB;
-/** The default maximum size of level 1 in memtables: up to this size it is worth a single merge. */
+/**
+ * The default maximum size of level 1, in memtables. Up to this size, one level is cheaper than
+ * two.
+ */
 const LEVEL_BASE_MEMTABLES = 16;
 
 function computeDefaultLevelBaseBytes(options: SettingsInput): number {
@@ -242,7 +248,8 @@ export function readLsmSettings(options: EngineOptions): LsmSettings {
         "level 1 could never hold a table; raise levelBaseBytes",
     );
   }
-  // Below this limit, writers would always be throttled as much as possible.
+  // Below this limit, writers would always be throttled as much as possible. The check does not
+  // apply to a policy with `onlyRuns`, which keeps all tables as sorted runs in level 0.
   const minSpacePercent = Math.ceil(100 + computeUpperLevelsPercent(given.sizeRatio) / 0.6);
   if (!policy.onlyRuns && given.spacePercentMax < minSpacePercent) {
     throw new EngineError(

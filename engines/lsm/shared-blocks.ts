@@ -21,6 +21,7 @@ const FrameHeader = { version: 0, table: 1, block: 2, length: 3, wasUsed: 4, wor
 export interface SharedBlocksMemory {
   /** Identifies the cache, because each message delivers the buffers as new objects. */
   readonly id: number;
+  /** The headers of all frames (see `FrameHeader`). */
   readonly heads: Int32Array<SharedArrayBuffer>;
   readonly frames: SharedArrayBuffer;
   readonly frameBytes: number;

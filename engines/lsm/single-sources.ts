@@ -3,6 +3,7 @@
 // then always in an older memtable or table.
 //
 // If several sources have the same key, the newest source wins and the other sources skip the key.
+// A source is read one "run" at a time, which is a batch of decoded entries (`EntryRun`).
 //
 // The keys being merged are close in key order, so they share a prefix. The four bytes after that
 // prefix, read as a number, are the "head" of a source. Full keys are compared only if the heads

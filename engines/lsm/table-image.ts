@@ -142,11 +142,12 @@ export class ImageBuilder {
         this.#keyCount++;
       }
       const sequence = run.sequences[i]!;
-      const age = sequence === 0 ? 0 : sequence - this.#baseSequence + 1;
+      // The `age` field of block.ts: the sequence number relative to the base, or 0 if zeroed.
+      const storedSequence = sequence === 0 ? 0 : sequence - this.#baseSequence + 1;
       const valueLength = run.valueLengths[i]!;
       const tag = valueLength * 2 + (run.kinds[i] === EntryKind.value ? 0 : 1);
       const valueStart = run.valueStarts[i]!;
-      this.#block.add(keys, start, length, tag, age, values, valueStart, valueLength);
+      this.#block.add(keys, start, length, tag, storedSequence, values, valueStart, valueLength);
     }
     const block = this.#block.finish();
     const end = this.#used + block.length;

@@ -207,9 +207,9 @@ export class TableWriter {
   }
 
   /**
-   * @param isNewKey whether the key differs from the key of the previous entry @param
-   * canZeroSequence whether the sequence number can be zeroed, because no snapshot needs it and no
-   * older version of the key exists in a deeper level
+   * @param isNewKey whether the key differs from the key of the previous entry
+   * @param canZeroSequence whether the sequence number can be zeroed, because no snapshot needs it
+   *        and no older version of the key exists in a deeper level
    * @param valueBytes the buffer that holds the value, or the pointer to the value
    */
   add(
@@ -242,9 +242,18 @@ export class TableWriter {
       canZeroSequence || sequence >= this.#baseSequence,
       "I1: a sequence number must not be below the table's base sequence number",
     );
-    const age = canZeroSequence ? 0 : sequence - this.#baseSequence + 1;
+    const storedSequence = canZeroSequence ? 0 : sequence - this.#baseSequence + 1;
     const tag = valueLength * 2 + (kind === EntryKind.value ? 0 : 1);
-    this.#block.add(keyBytes, keyStart, keyLength, tag, age, valueBytes, valueStart, valueLength);
+    this.#block.add(
+      keyBytes,
+      keyStart,
+      keyLength,
+      tag,
+      storedSequence,
+      valueBytes,
+      valueStart,
+      valueLength,
+    );
     this.#entryCount++;
     if (kind === EntryKind.delete) this.#deleteCount++;
     this.#keyBytes += keyLength;

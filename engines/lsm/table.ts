@@ -11,8 +11,8 @@
 // Invariants:
 //  I1. `#blocks[i]` and `#map` are set exactly as long as the cache holds them.
 //  I2. The file stays open as long as the table is referenced.
-//  I3. `usedBytes` is the sum of the charges of all items in the cache's ring. It is at most the
-//      capacity, unless a single item is larger than the capacity.
+//  I3. `usedBytes` is the sum of the charges of all items in the cache's CLOCK ring. It is at most
+//      the capacity, unless a single item is larger than the capacity.
 //  I4. An item is in the ring exactly as long as its owner refers to it.
 //  I5. Images are not in the ring. They have a separate budget (cache-budget.ts), and an image is
 //      dropped only with its table or together with all other images.
@@ -102,7 +102,10 @@ export class Table implements CacheOwner {
     }
   }
 
-  /** Copies of the key bounds, for a policy that might modify them. Cached, as copying is slow. */
+  /**
+   * Copies of the key bounds, for a custom compaction policy that might modify them. Cached, as
+   * copying is slow.
+   */
   get keyCopies(): Pick<TableMetadata, "smallest" | "largest"> {
     this.#keyCopies ??= {
       smallest: new Uint8Array(this.metadata.smallest),
@@ -119,8 +122,8 @@ export class Table implements CacheOwner {
   /** Looks up a key. If it is found, `seeker` holds the block and the position of the value. */
   get(key: Uint8Array, hash: number, sequence: number, seeker: TableSeeker): LookupResult {
     const { baseSequence } = this.metadata;
-    // Entries older than every snapshot have a relative sequence number of 0, and are always
-    // visible.
+    // Blocks store the `age` of an entry: its sequence number relative to `baseSequence`, so higher
+    // is newer (block.ts). Entries older than every snapshot have age 0, and are always visible.
     const ageMax = Math.max(0, sequence - baseSequence + 1);
     const image = this.#image;
     if (image !== undefined) {
@@ -161,11 +164,11 @@ export class Table implements CacheOwner {
         ? new Uint8Array(0)
         : this.#reader.read(metadata.filterOffset, metadata.filterLength);
     this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
-    const map = { index, filter: openFilter(metadata, filterBytes) };
+    const loaded = { index, filter: openFilter(metadata, filterBytes) };
     const sizeBytes = index.memoryBytes + filterBytes.length + 8 * metadata.blockCount;
-    this.#map = new CachedItem(map, this, MAP_SLOT, sizeBytes);
+    this.#map = new CachedItem(loaded, this, MAP_SLOT, sizeBytes);
     this.#cache.add(this.#map);
-    return map;
+    return loaded;
   }
 
   /** Reads and verifies index and filter again, even if they are cached. */

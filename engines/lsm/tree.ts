@@ -55,9 +55,11 @@ export class Tree {
   readonly counters = createTableCounters();
   readonly writer: LogWriter;
   readonly files: TreeFiles;
+  /** Reusable buffers into which scans decode entries. */
   readonly runs = new RunPool();
   /** The number of open cursors; they may read memtables that are no longer part of the tree. */
   openScans = 0;
+  /** Statistics of the recovery that ran when the store was opened. */
   readonly recovery: Record<string, number | string | boolean>;
   readonly #options: EngineOptions;
   readonly #settings: LsmSettings;
@@ -70,6 +72,7 @@ export class Tree {
   sequence: number;
   /** Sends updates to the reader threads; undefined until the tree is shared. */
   #sendUpdate: ((update: TreeUpdate) => void) | undefined;
+  /** Runs a change so that reader threads never see it half done. */
   #atomically: OwnedEngine["atomically"] = (change) => change();
 
   /** Throws EngineError if the store is corrupt, and leaves no file open in that case. */
@@ -111,7 +114,10 @@ export class Tree {
     return this.#active;
   }
 
-  /** The sealed memtables, oldest first. */
+  /**
+   * The sealed memtables, oldest first. The `image` of a memtable is the in-memory copy of its log,
+   * whereas that of a table is its decompressed copy (table-image.ts).
+   */
   get sealed(): readonly Memtable[] {
     return this.#sealed;
   }
@@ -191,7 +197,10 @@ export class Tree {
     return undefined;
   }
 
-  /** Returns whether the memtable has space for `length` bytes of records plus a sync mark. */
+  /**
+   * Returns whether the memtable has space for `length` bytes of records, plus the marker record
+   * that the log writer appends after a sync.
+   */
   hasCapacity(length: number): boolean {
     return this.writer.endOffset + length + 64 <= this.#active.image.capacityBytes;
   }

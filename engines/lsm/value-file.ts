@@ -11,9 +11,10 @@
 //     value belongs to.
 //  3. The value file is synced before the table that points to it, and the table before the
 //     manifest that lists both. Files that the manifest does not list are removed at the next open.
-//  4. The tail of a table records how many bytes of each value file the table points to. The sum
-//     over all tables gives the live bytes of a file, so there is no separate counter that a crash
-//     could invalidate. A value becomes garbage when a compaction drops its pointer.
+//  4. The tail (metadata block) of a table records how many bytes of each value file the table
+//     points to. The sum over all tables gives the live bytes of a file, so there is no separate
+//     counter that a crash could invalidate. A value becomes garbage when a compaction drops its
+//     pointer.
 //  5. When a compaction finds a pointer into a file that is less than half live, it moves the value
 //     to its own output file. If more than half of all value file bytes are garbage, a table that
 //     points to such a file is rewritten just for this purpose (compaction-plan.ts). Reclamation is

@@ -113,7 +113,7 @@ class ValueFileVerifier {
 export class OfflineTableVerifier {
   readonly #cache = new BlockCache(0);
   readonly #values = new ValueFileVerifier();
-  readonly #placed: LeveledTable[] = [];
+  readonly #tables: LeveledTable[] = [];
 
   /** Verifies a value file; call it before verifying tables. Throws on corruption. */
   async verifyValues(file: File, id: number): Promise<void> {
@@ -131,13 +131,13 @@ export class OfflineTableVerifier {
     const counters = createTableCounters();
     // A table allocates a cache slot per block. No block is cached here, so skip that allocation.
     const table = new Table(file, { ...metadata, blockCount: 0 }, this.#cache, counters);
-    this.#placed.push({ level, table });
+    this.#tables.push({ level, table });
     return await verifyTable(table, this.#values);
   }
 
   /** Visits each key that has a value, once, in order. */
   forEachLiveKey(visit: (bytes: Uint8Array, start: number, length: number) => void): void {
-    const version = TreeVersion.empty(() => {}).applyEdit(new Set(), this.#placed);
+    const version = TreeVersion.empty(() => {}).applyEdit(new Set(), this.#tables);
     const sources = createTableSources(version, false, undefined, () => {}, new RunPool(), true);
     const merged = new MergedSources(sources, false);
     const last = new LastKey();
@@ -153,6 +153,7 @@ export class OfflineTableVerifier {
 /** Verifies a table, and returns the number of entries. Throws on corruption. */
 async function verifyTable(table: Table, values: ValueFileVerifier): Promise<number> {
   const { metadata, file } = table;
+  // The target of a one-byte asynchronous read, whose only purpose is to yield to the event loop.
   const pause = new Uint8Array(1);
   readTableMetadata(file, metadata.id);
   table.reload();

@@ -30,6 +30,7 @@ const SLEEP_MS_MAX = 200;
 /** Limits concurrent syncs, which each keep a file open. By default libuv runs only 4 anyway. */
 const SYNCS_MAX = 4;
 
+/** A shared cell that holds the current `Pace`: full speed, or throttled (`Pace.spread`). */
 const pace = workerData as Int32Array<SharedArrayBuffer>;
 const waiting: JobRequest[] = [];
 let isWorking = false;

@@ -5,8 +5,8 @@
 //  I1. The open log is the last file in the list, and the only file that is written to.
 //  I2. The list changes only after the manifest has been written.
 //  I3. A file keeps its number until nothing refers to it; then the number is reused.
-//  I4. A retired file is not in the manifest; only snapshots and writes that may be rolled back
-//      refer to it.
+//  I4. A retired file is not in the manifest; only read snapshots (`Engine.snapshot`) and writes
+//      that may be rolled back refer to it.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -191,6 +191,7 @@ export class FileList {
 
 /** Removed files are truncated in steps of this size, which take about a millisecond each. */
 const TRUNCATE_STEP_BYTES = 2 * 1024 * 1024;
+/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
 const YIELD_READ_BUFFER = new Uint8Array(1);
 
 // Maps file numbers to files, both current and retired.
@@ -227,12 +228,15 @@ export class FileTable {
     return file;
   }
 
-  /** Keeps replaced files open for the snapshots that still read them. */
+  /** Keeps replaced files open for the read snapshots that still use them. */
   retire(files: readonly StoreFile[]): void {
     this.#retired.push(...files);
   }
 
-  /** Removes retired files in the background, or else at the next open. No snapshot may be open. */
+  /**
+   * Removes retired files in the background, or else at the next open. No read snapshot may be
+   * open.
+   */
   dropRetired(): void {
     const files = this.#retired;
     if (files.length === 0) return;
