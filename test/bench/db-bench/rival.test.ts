@@ -126,7 +126,10 @@ test("a rival that finds different keys is marked in the table and in the result
 describe("a broken rival is reported in one line, with advice", () => {
   test.each([
     ["./nowhere", /--rival "\.\/nowhere" cannot be started \(.*not found\); check its path/],
-    ["echo hello", /printed "hello --version" for --version; a rival must print/],
+    [
+      "echo hello",
+      /printed "hello --version" for --version; a program passed with --rival must print/,
+    ],
     ["MOCK nameless", /printed "" for --version/],
   ])("before any benchmark runs: %s", async (command, expected) => {
     const { exit, out, err } = await cli(...buildArgs([command.replace("MOCK", `"${program}"`)]));

@@ -126,7 +126,9 @@ test("a row notes that its store was loaded with a different cache size", async 
   await runCommand([{ ...READS, cacheBytes: 2 ** 20 }]);
   const { rows, steps } = await runCommand([{ ...READS, cacheBytes: 2 ** 21 }]);
   expect(steps).toEqual(["run"]);
-  expect(rows[0]!.notes).toEqual([expect.stringMatching(/^loaded with 1.00.MiB of cache$/)]);
+  expect(rows[0]!.notes).toEqual([
+    expect.stringMatching(/^the store was loaded with a cache size of 1.00.MiB$/),
+  ]);
   const again = await runCommand([{ ...READS, cacheBytes: 2 ** 20 }]);
   expect(again.rows[0]!.notes).toEqual([]);
 });

@@ -32,7 +32,7 @@ const withLine = (line: number, text: string) => VALID_LINES.with(line - 1, text
 describe("a valid file", () => {
   test("yields a latency distribution for each leg", () => {
     const model = readLatencies(VALID_LINES.join("\n"));
-    expect(model.description).toBe("measured, one way");
+    expect(model.description).toBe("measured, one-way latencies");
     expect(model.remoteMs).toBe(0);
     expect(model.write.out.survival(2)).toBeCloseTo(0.5, 12);
     expect(model.read.back?.survival(3)).toBeCloseTo(0.25, 12);
@@ -71,13 +71,17 @@ describe("a valid file", () => {
     const model = readLatencies(
       [HEADER, ...createLegRows("WA"), ...createLegRows("RS")].join("\n"),
     );
-    expect(model.description).toBe("measured, round trips of writes and reads, halved");
+    expect(model.description).toBe(
+      "measured, with each one-way latency of writes and reads taken as half of the round trip",
+    );
     expect(model.write.back).toBeUndefined();
     expect(model.write.out.survival(1)).toBeCloseTo(0.5, 12);
     const mixed = readLatencies(
       [HEADER, ...createLegRows("WA"), ...createLegRows("R"), ...createLegRows("S")].join("\n"),
     );
-    expect(mixed.description).toBe("measured, round trips of writes, halved");
+    expect(mixed.description).toBe(
+      "measured, with each one-way latency of writes taken as half of the round trip",
+    );
     expect(mixed.read.back).toBeDefined();
   });
 });

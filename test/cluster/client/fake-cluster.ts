@@ -157,7 +157,7 @@ export class FakeCluster {
         if (ownership === undefined) return;
         const { cluster, founding } = ownership;
         const text = encodeOwnership(ownership);
-        const payload = encodeOwnershipMessage({ kind: "tell", cluster, founding, text });
+        const payload = encodeOwnershipMessage({ kind: "deliver", cluster, founding, text });
         network.send(from, encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
         return;
       }

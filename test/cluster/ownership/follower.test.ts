@@ -98,7 +98,7 @@ describe("a follower", () => {
     harness.tick();
     expect(harness.sent).toHaveLength(2);
     harness.follower.take("x", { kind: "ask", epoch: 0 });
-    expect(harness.sent[2]).toMatchObject({ to: "x", body: { kind: "tell" } });
+    expect(harness.sent[2]).toMatchObject({ to: "x", body: { kind: "deliver" } });
   });
 
   test("rejects the folder of another cluster or node, and renames a damaged file", () => {
@@ -138,7 +138,7 @@ describe("a follower", () => {
   test("rejects an invalid ownership text, and keeps its current ownership", () => {
     const harness = new FollowerHarness();
     harness.follower.start(founding);
-    expect(() => harness.follower.take("x", { kind: "tell", text: "{}" })).toThrow(ClusterError);
+    expect(() => harness.follower.take("x", { kind: "deliver", text: "{}" })).toThrow(ClusterError);
     expect(harness.follower.current).toBe(founding);
   });
 });

@@ -16,7 +16,7 @@ const header = { cluster: "c", founding: 300 };
 /** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
 const MESSAGES: readonly (readonly [OwnershipMessage, string])[] = [
   [{ kind: "ask", ...header, epoch: 0 }, "010163ac0200"],
-  [{ kind: "tell", ...header, text: "é x" }, "020163ac0204c3a92078"],
+  [{ kind: "deliver", ...header, text: "é x" }, "020163ac0204c3a92078"],
   [{ kind: "poll", ...header, epoch: 7 }, "030163ac0207"],
   [{ kind: "polled", ...header, epoch: 7, whyBusy: undefined }, "040163ac020700"],
   [{ kind: "polled", ...header, epoch: 7, whyBusy: "busy" }, "040163ac02070462757379"],

@@ -8,16 +8,16 @@ import { runPlanChaos } from "./plan-world.ts";
 const CHAOS_MS = 15_000;
 
 test("epochs are unique, steps wait for all members, and every change finishes", async () => {
-  const totals = { changes: 0, givenUp: 0, refused: 0 };
+  const totals = { changes: 0, abandoned: 0, refused: 0 };
   for (const seed of upTo(isNightly ? 300 : 5)) {
     const { violations, changes, abandoned, refused } = await runPlanChaos(seed, CHAOS_MS);
     expect(violations.map((violation) => `seed ${seed}: ${violation}`)).toEqual([]);
     totals.changes += changes;
-    totals.givenUp += abandoned;
+    totals.abandoned += abandoned;
     totals.refused += refused.CLUSTER_CHANGE ?? 0;
   }
   expect(totals.changes).toBeGreaterThan(5);
-  expect(totals.givenUp).toBeGreaterThan(0);
+  expect(totals.abandoned).toBeGreaterThan(0);
   expect(totals.refused).toBeGreaterThan(5);
 });
 

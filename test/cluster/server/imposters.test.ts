@@ -87,7 +87,7 @@ test.each([READ_TOKEN, WRITE_TOKEN])(
     const { ownership } = node.node;
     const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
     const { cluster, founding } = ownership;
-    const payload = encodeOwnershipMessage({ kind: "tell", text, cluster, founding });
+    const payload = encodeOwnershipMessage({ kind: "deliver", text, cluster, founding });
     network.send("n1", encodeMessage({ kind: Kind.plan, keyspace: PLAN_KEYSPACE, payload }));
     await lost;
     network.close();

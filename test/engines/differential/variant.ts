@@ -3,7 +3,7 @@
 
 import type { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../../engines/engine.ts";
-import { isOwnEngine as isOwn } from "../support/stores.ts";
+import { isOwnEngine } from "../support/stores.ts";
 
 export interface Variant {
   readonly durability: Durability;
@@ -42,13 +42,13 @@ const SETTINGS: Readonly<
 
 /** Draws one to three variants. Adapters of native stores always use durability `os`, for speed. */
 export function drawVariants(module: EngineModule, random: CaseRandom): Variant[] {
-  const isOwnEngine = isOwn(module);
-  const levels = isOwnEngine ? module.supports.durability : (["os"] as const);
+  const isOwn = isOwnEngine(module);
+  const levels = isOwn ? module.supports.durability : (["os"] as const);
   return Array.from({ length: 1 + random.below(VARIANTS_MAX) }, () => {
     const durability = random.pick(levels);
     // Real syncs would take most of the time, and reveal nothing in this test.
     const mustSync = durability === "group" || durability === "sync";
-    const isKillable = isOwnEngine && (mustSync || random.below(2) === 0);
+    const isKillable = isOwn && (mustSync || random.below(2) === 0);
     const writeGrouping = random.pick(["one", "tick"] as const);
     const drawnCacheBytes = random.pick([64 * KIB, 1024 * KIB, 16 * 1024 * KIB]);
     const settings = drawSettings(module.name, random);

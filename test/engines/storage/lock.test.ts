@@ -35,7 +35,7 @@ async function startHolder(mode: LockMode, dir: string) {
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const output = String((await lines.next()).value);
   return {
-    said: output,
+    output,
     async kill() {
       child.kill("SIGKILL");
       await exited;
@@ -47,7 +47,7 @@ async function startHolder(mode: LockMode, dir: string) {
 async function tryLockInChild(mode: LockMode, dir: string): Promise<string> {
   const holder = await startHolder(mode, dir);
   await holder.kill();
-  return holder.said;
+  return holder.output;
 }
 
 describe("lockSync", () => {
@@ -101,7 +101,7 @@ describe("lockSync", () => {
       await inTempDir(async (dir) => {
         const holder = await startHolder(mode, dir);
         try {
-          expect(holder.said).toBe("locked");
+          expect(holder.output).toBe("locked");
           expect(() => nodeFileSystem.lockSync(dir)).toThrow(LOCKED);
           expect(await tryLockInChild("no-binary", dir)).toBe(REFUSED["no-binary"]);
         } finally {

@@ -102,7 +102,7 @@ test("only a certain outcome is shown as 100 %, and a near-certain one as >99.99
 test("--latency accepts a file of measured latencies instead of a model", async () => {
   const file = latencyFile("measured.csv", GOOD);
   const { description, rows } = await documentOf("--latency", file, "--n", "2", ...FEW);
-  expect(description).toBe("measured, one way");
+  expect(description).toBe("measured, one-way latencies");
   expect(rows.length).toBe(4);
   for (const { readP999Ms, writeP999Ms } of rows) {
     expect(readP999Ms).toBeGreaterThan(2);
