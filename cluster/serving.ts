@@ -235,8 +235,8 @@ class Maintenance {
    * if there is none. The text is sent to other nodes and is part of simulation digests.
    */
   findBusyReason(ownership: Ownership): string | undefined {
-    const pinnedReason = this.#hosting.getHandoverBlocker();
-    if (pinnedReason !== undefined) return pinnedReason;
+    const blocker = this.#hosting.getHandoverBlocker();
+    if (blocker !== undefined) return blocker;
     // The node is still copying the keys that it will own.
     if (!this.#transfers.isReady(ownership)) return "it takes over keys that will be its own";
     const { hints, runtime } = this.#node;

@@ -127,7 +127,7 @@ async function main(address: string, operations: number, clients: number): Promi
     field: 0,
     scanLength: 0,
   };
-  const plans = Array.from({ length: clients }, (_, client) => {
+  const requestsByClient = Array.from({ length: clients }, (_, client) => {
     const source = workload.runClient(client, clients);
     return Array.from({ length: Math.floor(operations / clients) }, () => {
       source.next(operation);
@@ -138,7 +138,7 @@ async function main(address: string, operations: number, clients: number): Promi
   });
   const latencies = new Histogram();
   const run = async (clientIndex: number, count?: number) => {
-    for (const { key, value } of plans[clientIndex]!.slice(0, count)) {
+    for (const { key, value } of requestsByClient[clientIndex]!.slice(0, count)) {
       const startNs = systemClock.now();
       await (value === undefined
         ? store.get(clientIndex, key)
@@ -146,11 +146,11 @@ async function main(address: string, operations: number, clients: number): Promi
       latencies.record(systemClock.now() - startNs);
     }
   };
-  await Promise.all(plans.map((_, clientIndex) => run(clientIndex, 200)));
+  await Promise.all(requestsByClient.map((_, clientIndex) => run(clientIndex, 200)));
   const startNs = systemClock.now();
-  await Promise.all(plans.map((_, clientIndex) => run(clientIndex)));
+  await Promise.all(requestsByClient.map((_, clientIndex) => run(clientIndex)));
   const seconds = (systemClock.now() - startNs) / 1e9;
-  console.log((plans.length * plans[0]!.length) / seconds);
+  console.log((requestsByClient.length * requestsByClient[0]!.length) / seconds);
   await store.close();
 }
 

@@ -27,10 +27,10 @@ interface CycleEvents {
  * Runs all cycles. Each opens the store, writes, compacts halfway through if the engine supports
  * compaction, and closes the store.
  */
-export async function runWriteCycles(stage: StoreFixture, events: CycleEvents): Promise<void> {
+export async function runWriteCycles(fixture: StoreFixture, events: CycleEvents): Promise<void> {
   let n = 0;
   for (const [cycle, writes] of WRITES_PER_CYCLE.entries()) {
-    const engine = await stage.open();
+    const engine = await fixture.open();
     for (let i = 0; i < writes; i++) {
       n++;
       events.onIssued?.(n);

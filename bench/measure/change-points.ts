@@ -235,7 +235,10 @@ function testSplit(
   { likeOtava }: ChangePointSettings,
 ): ChangePoint {
   const [n, m] = [index - from, to - index];
-  const [left, right] = [spread(values, from, index), spread(values, index, to)];
+  const [left, right] = [
+    computeMeanAndSquares(values, from, index),
+    computeMeanAndSquares(values, index, to),
+  ];
   const degreesOfFreedom = n + m - 2;
   const squares = likeOtava
     ? ((n - 1) / n) * left.squares + ((m - 1) / m) * right.squares
@@ -248,7 +251,7 @@ function testSplit(
 }
 
 /** Returns the mean of `from..to`, and the sum of the squared deviations from it. */
-function spread(values: readonly number[], from: number, to: number) {
+function computeMeanAndSquares(values: readonly number[], from: number, to: number) {
   let sum = 0;
   for (let i = from; i < to; i++) sum += values[i]!;
   const mean = sum / (to - from);

@@ -295,12 +295,16 @@ export class Recorder {
     if (this.#openLoop) series.response!.record(doneNs - intendedNs);
   }
 
-  #newSeries(table: (LatencySeries | undefined)[], index: number, counts: boolean): LatencySeries {
+  #newSeries(
+    table: (LatencySeries | undefined)[],
+    index: number,
+    isInOverall: boolean,
+  ): LatencySeries {
     const outcome = index % OUTCOME_COUNT;
     const kind = (index - outcome) / OUTCOME_COUNT;
     const series = this.#list.findOrCreate(
       this.#getSeriesName(NAMES[kind]!, outcome as Outcome),
-      counts,
+      isInOverall,
     );
     table[index] = series;
     return series;

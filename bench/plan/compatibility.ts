@@ -455,8 +455,10 @@ export class SettingsValidator {
       // The first setting that the message names is the cause. Any further settings either conflict
       // with it or are part of the advice.
       const tokens = error.message.split(/\W+/);
-      const [at = "engine", ...against] = tokens.filter((token) => Object.hasOwn(settings, token));
-      return { reason: error.message, at, conflictsWith: against };
+      const [at = "engine", ...conflictsWith] = tokens.filter((token) =>
+        Object.hasOwn(settings, token),
+      );
+      return { reason: error.message, at, conflictsWith };
     }
   }
 }

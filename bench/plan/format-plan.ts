@@ -46,23 +46,23 @@ export function withFactors(
  * Summarizes the plan in a few lines. `leftOut` holds the reasons for skipped combinations.
  *
  * @param left the runs that have not completed yet
- * @param leftMs the estimated duration of those runs
+ * @param remainingMs the estimated duration of those runs
  */
 export function formatPlanSummary(
   { runs, leftOut }: ExperimentPlan,
-  left: readonly ExperimentRun[],
-  leftMs: number,
+  remaining: readonly ExperimentRun[],
+  remainingMs: number,
 ): string[] {
   const repeats = runs.reduce((max, { repeat }) => Math.max(max, repeat), 0);
   const settings = runs.filter(({ repeat }) => repeat === 1).length;
   const hasEqualRepeats = runs.length === settings * repeats;
   const times = `${hasEqualRepeats ? "each" : "up to"} ${formatCount(repeats)} times, interleaved`;
-  const done = runs.length - left.length;
-  const estimate = formatRoughly(leftMs);
+  const done = runs.length - remaining.length;
+  const estimate = formatRoughly(remainingMs);
   return [
     `${formatCountWithNoun(runs.length, "run")}: ` +
       `${formatCountWithNoun(settings, "configuration")}, ` +
-      `${repeats === 1 ? "each once" : times}${left.length === 0 ? "" : `; about ${estimate}`}`,
+      `${repeats === 1 ? "each once" : times}${remaining.length === 0 ? "" : `; about ${estimate}`}`,
     ...(done === 0
       ? []
       : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} already complete`]),

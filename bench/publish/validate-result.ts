@@ -156,8 +156,10 @@ function checkLatency(name: string, stored: Latency, recorded?: Latency): string
  */
 function findUnequalSettings({ rows, choices = {}, config }: Result): string[] {
   const together = Map.groupBy(rows, ({ engine, benchmark, target, cluster, factors }) => {
-    const isChosen = Object.hasOwn(choices, benchmark) && target === undefined && !cluster;
-    return JSON.stringify(isChosen ? [benchmark] : [engine, benchmark, target, cluster, factors]);
+    const isRankedByChoose = Object.hasOwn(choices, benchmark) && target === undefined && !cluster;
+    return JSON.stringify(
+      isRankedByChoose ? [benchmark] : [engine, benchmark, target, cluster, factors],
+    );
   });
   const unequal = [...together.values()].flatMap(([first, ...others]) => {
     const isRanked = Object.hasOwn(choices, first!.benchmark);

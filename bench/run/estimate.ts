@@ -49,10 +49,10 @@ export type RateLookup = (run: EstimatedRun) => number | undefined;
 export function estimatePlanMs(
   runs: readonly EstimatedRun[],
   virtualConcurrency: number,
-  computeRate: RateLookup,
+  getRate: RateLookup,
 ): number {
   return runs.reduce((sum, run) => {
-    const { loadMs, measureMs } = estimatePhases(run, computeRate(run));
+    const { loadMs, measureMs } = estimatePhases(run, getRate(run));
     const concurrency = isVirtual(run) ? virtualConcurrency : 1;
     return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / concurrency;
   }, 0);
@@ -69,15 +69,16 @@ export function estimatePhases(
   const { opsPerSec, startMs } = TARGET_SPEEDS[target];
   const { records, operations, warmupOperations, seconds = Number.POSITIVE_INFINITY } = workload;
   const replicas = Object.values(cluster?.replicas ?? {}).reduce((sum, n) => sum + n, 0);
-  const pace = (rate ?? opsPerSec) / Math.max(1, replicas);
+  const clientOpsPerSec = (rate ?? opsPerSec) / Math.max(1, replicas);
   const requested = operations === 0 ? Number.POSITIVE_INFINITY : operations + warmupOperations;
   const offered = computeOfferedRate(offer, clients);
   // A simulation takes as long as the machine needs to compute its operations.
   const measured =
     target === "sim"
-      ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) / pace
-      : Math.min(seconds, requested / Math.min(pace, offered));
-  const loaded = isLoaded || finds === "empty" ? 0 : records / pace;
+      ? Math.min(requested, seconds * Math.min(offered, clients * VIRTUAL_OPS_PER_CLIENT)) /
+        clientOpsPerSec
+      : Math.min(seconds, requested / Math.min(clientOpsPerSec, offered));
+  const loaded = isLoaded || finds === "empty" ? 0 : records / clientOpsPerSec;
   return { loadMs: (isLoaded ? 0 : startMs) + 1000 * loaded, measureMs: 1000 * measured };
 }
 
@@ -186,6 +187,8 @@ function computeRate({ workload }: PlannedRun, row: Row): number | undefined {
   if (workload.dbBench === undefined || latencyNs === undefined) return rate;
   const { kind } = findDbBenchmark(workload.name);
   const isReading = kind === OperationKind.read || kind === OperationKind.scan;
-  const own = perOperation.find(({ operation }) => operation === (isReading ? "READ" : "UPDATE"));
-  return (rate * latencyNs.mean) / (own?.service?.mean || latencyNs.mean);
+  const sameKindOperation = perOperation.find(
+    ({ operation }) => operation === (isReading ? "READ" : "UPDATE"),
+  );
+  return (rate * latencyNs.mean) / (sameKindOperation?.service?.mean || latencyNs.mean);
 }

@@ -28,8 +28,8 @@ const READS: readonly string[] = [
 export function markFoundKeys(rows: readonly Row[]): Row[] {
   const found = new Map(rows.map((row) => [row, countFoundKeys(row)]));
   return rows.map((row) => {
-    const own = found.get(row);
-    if (own === undefined) return row;
+    const foundCount = found.get(row);
+    if (foundCount === undefined) return row;
     const peers = rows.filter((each) => {
       return each.benchmark === row.benchmark && found.get(each) !== undefined;
     });
@@ -39,13 +39,14 @@ export function markFoundKeys(rows: readonly Row[]): Row[] {
     );
     const differing = peers
       .map((each) => found.get(each)!)
-      .filter((keys) => Math.abs(keys - own) > margin * Math.max(keys, own))
+      .filter((keys) => Math.abs(keys - foundCount) > margin * Math.max(keys, foundCount))
       .sort((a, b) => a - b);
     if (2 * differing.length < peers.length) return row;
     const typical = formatCount(differing[differing.length >> 1]!);
     return {
       ...row,
-      incomparable: `it found ${formatCount(own)} keys, whereas other stores found ${typical}`,
+      incomparable:
+        `it found ${formatCount(foundCount)} keys, whereas ` + `other stores found ${typical}`,
     };
   });
 }

@@ -295,10 +295,10 @@ function computeRunKeys(
 ): Map<number, string> {
   // The runs are shuffled.
   const inOrder = runs.toSorted((a, b) => a.index - b.index);
-  const base = inOrder[0]?.seed;
+  const experimentSeed = inOrder[0]?.seed;
   const seen = new Map<string, number>();
   const keys = inOrder.map(({ index, seed: _, factors: __, ...settings }) => {
-    const text = toRedactedJson([base, settings, listCodeHashes(settings, code)]);
+    const text = toRedactedJson([experimentSeed, settings, listCodeHashes(settings, code)]);
     // Number duplicates, because two parts of an experiment file may plan the same run.
     const number = (seen.get(text) ?? 0) + 1;
     seen.set(text, number);

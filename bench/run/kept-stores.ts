@@ -265,11 +265,11 @@ function listDifferences(
   requested: Omit<Description, "state">,
 ): string[] {
   const named = Object.keys({ ...requested.contents, ...contents })
-    .filter((problem) => contents[problem] !== requested.contents[problem])
+    .filter((parameter) => contents[parameter] !== requested.contents[parameter])
     .map(
-      (problem) =>
-        `${problem} ${contents[problem] ?? "default"}, not ` +
-        `${requested.contents[problem] ?? "default"}`,
+      (parameter) =>
+        `${parameter} ${contents[parameter] ?? "default"}, not ` +
+        `${requested.contents[parameter] ?? "default"}`,
     );
   return named.length > 0 || digest === requested.digest ? named : ["different keys or values"];
 }

@@ -28,9 +28,9 @@ function predict(
   const { read, write, replicas, fanOut, repair, nodes, conflicts } = cluster;
   // `primaries` is the PR or PW setting: how many replies must come from primary replicas.
   const hasPrimaries = read.primaries !== undefined || write.primaries !== undefined;
-  const isPlain = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
+  const matchesModel = fanOut === "all" && repair === "off" && faults.length === 0 && !hasPrimaries;
   const isOneCentre = Object.keys(nodes).length === 1;
-  if (!isPlain || !isOneCentre || conflicts === "linearizable") return undefined;
+  if (!matchesModel || !isOneCentre || conflicts === "linearizable") return undefined;
   const n = sumCentreCounts(replicas);
   const model = latencies?.();
   if (model === undefined) return n > 1 ? undefined : { staleFraction: 0, from: "one replica" };

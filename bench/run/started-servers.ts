@@ -54,8 +54,8 @@ export class StartedServers {
     // Some servers run as another user, and need permission to traverse the directory.
     this.#dataDir.allowTraversal();
     const { nodes } = LOCAL_KINDS[store];
-    const shape = normaliseServerCounts(store, { nodes: nodes.default, replicas: 0 });
-    const options = { ...shape, durability, memoryBytes: limit };
+    const serverCounts = normaliseServerCounts(store, { nodes: nodes.default, replicas: 0 });
+    const options = { ...serverCounts, durability, memoryBytes: limit };
     const dir = this.#dataDir.emptyDir(name);
     const servers = await LOCAL_KINDS[store].start(dir, options, this.#context);
     this.#running.set(name, servers);

@@ -47,16 +47,16 @@ export async function connectYcsbStore(
 ): Promise<KeptStore> {
   const { kinds, recordBytesMax, properties } = workload;
   if (recordBytesMax > VALUE_BYTES_MAX) {
-    const subject = `records of up to ${recordBytesMax} bytes`;
+    const description = `records of up to ${recordBytesMax} bytes`;
     throw new UsageError(
-      `${subject} exceed the limit of ${VALUE_BYTES_MAX} bytes for --store; use shorter fields`,
+      `${description} exceed the limit of ${VALUE_BYTES_MAX} bytes for --store; use shorter fields`,
     );
   }
   const { kind, url } = await parseStoreAddress(flags.store);
   const scans = kinds.includes(OperationKind.scan);
   const shared = { space: YCSB_SPACE, scans, ...resolveLevels(flags, kind) };
-  const use = { ...shared, clients: Number(properties.threadcount) };
-  const store = await kind.connect(url, use);
+  const connectOptions = { ...shared, clients: Number(properties.threadcount) };
+  const store = await kind.connect(url, connectOptions);
   const location = redactPasswords(flags.store);
   try {
     checkWorkloadRequirements(workload, getStoreFeatures(store.clients[0]!));
@@ -67,7 +67,7 @@ export async function connectYcsbStore(
   }
   context.warn(describeWriteLocation(location, YCSB_SPACE));
   for (const warning of store.warnings ?? []) context.warn(`${location}: ${warning}`);
-  const module = createServedModule(kind.name, store, use);
+  const module = createServedModule(kind.name, store, connectOptions);
   // `place` lets other load generators connect to the same store.
   return { module, place: { store: { ...shared, address: flags.store } } };
 }
@@ -87,9 +87,9 @@ export async function connectSingleClient(
   space: string,
 ) {
   const { kind, url } = await parseStoreAddress(address);
-  const use = { ...resolveLevels(flags, kind), space, clients: 1, scans: false };
-  const store = await kind.connect(url, use);
-  return { store, module: createServedModule(kind.name, store, use) };
+  const connectOptions = { ...resolveLevels(flags, kind), space, clients: 1, scans: false };
+  const store = await kind.connect(url, connectOptions);
+  return { store, module: createServedModule(kind.name, store, connectOptions) };
 }
 
 /** Returns why a server cannot be compared at the requested durability; undefined if it can. */

@@ -47,8 +47,8 @@ export function listSuiteRuns(
   const hasSeveralGenerators = part.load.some(({ cores }) => cores?.some((each) => each > 1));
   const workload = part.workload.map((each) => ({ ...each, name: each.name.slice(0, 1) }));
   const listRunsOn = (target: TargetKind) => {
-    const choices = listCombinations({ value: target, paths: [] }, { ...part, workload });
-    return choices.map(({ value }) => {
+    const combinations = listCombinations({ value: target, paths: [] }, { ...part, workload });
+    return combinations.map(({ value }) => {
       const { records, operations = records } = value.workload;
       const combination = { ...value, workload: { ...value.workload, operations } };
       const { cores, ...run } = makeRun(combination, undefined);

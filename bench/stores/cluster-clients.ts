@@ -28,12 +28,12 @@ export async function connectClients(
 ): Promise<ClientConnections> {
   const peers = new PeerEvents();
   const { onPeer } = peers;
-  const createWorld = (name: string) => ({
+  const createRuntime = (name: string) => ({
     ...createRuntimeWithoutNetwork(name, { clock, timer }),
     // Schedules callbacks in the current or the next event-loop tick.
     turns: timer,
   });
-  const first = await connect(createWorld("client"), { addresses, onPeer, ...credentials });
+  const first = await connect(createRuntime("client"), { addresses, onPeer, ...credentials });
   const keyspace = first.keyspaces[0]!;
   const centres = listClientCentres(keyspace.replicas);
   if (centres.length === 1) return { connections: [first], keyspace, peers };
@@ -43,7 +43,7 @@ export async function connectClients(
   try {
     for (const dc of centres) {
       connections.push(
-        await connect(createWorld(`client-${dc}`), { addresses, dc, onPeer, ...credentials }),
+        await connect(createRuntime(`client-${dc}`), { addresses, dc, onPeer, ...credentials }),
       );
     }
     return { connections, keyspace, peers };

@@ -37,12 +37,12 @@ export async function connectCluster(
     const message = `invalid node address ${JSON.stringify(invalid)}: expected HOST:PORT`;
     throw new ClusterError("CLUSTER_SETTINGS", message);
   }
-  const parts = { clock: systemClock, timer: systemTimer };
-  const world = {
-    ...createRuntimeWithoutNetwork(`client-${process.pid}`, parts),
+  const deps = { clock: systemClock, timer: systemTimer };
+  const runtime = {
+    ...createRuntimeWithoutNetwork(`client-${process.pid}`, deps),
     // Schedules callbacks in the current or the next event-loop tick.
     turns: systemTimer,
   };
   const credentials = tls && { credentials: createClientCredentials(tls) };
-  return connect(world, { ...options, ...credentials, addresses: list });
+  return connect(runtime, { ...options, ...credentials, addresses: list });
 }

@@ -186,13 +186,13 @@ export function parsePort(address: string): number {
 /** Opens the proxies that delay the nodes' traffic. The caller must close them with the cluster. */
 export function openDelayProxies(
   dir: string,
-  world: Omit<TcpProxyOptions, "target">,
+  proxyOptions: Omit<TcpProxyOptions, "target">,
 ): Promise<TcpProxy[]> {
   const delayed = readNodeList(dir).filter(({ behind }) => behind !== undefined);
   return Promise.all(
     delayed.map(async ({ address, behind }) => {
       const target = { host: HOST, port: behind!.port };
-      const proxy = await TcpProxy.open({ ...world, target }, parsePort(address));
+      const proxy = await TcpProxy.open({ ...proxyOptions, target }, parsePort(address));
       proxy.set({ delayMs: behind!.delayMs });
       return proxy;
     }),

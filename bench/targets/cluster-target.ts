@@ -38,8 +38,8 @@ export function createCheckedCluster(
 /**
  * Creates the target for an in-process cluster, whose nodes have no network latency and never fail.
  */
-export async function createInProcessTarget(parts: RunTargetOptions): Promise<RunTarget> {
-  const { run, clock, timer, dataDir } = parts;
+export async function createInProcessTarget(options: RunTargetOptions): Promise<RunTarget> {
+  const { run, clock, timer, dataDir } = options;
   const cluster = run.cluster!;
   // `isJudged: false` turns off the checks for stale reads and lost writes.
   const oracle =
@@ -48,7 +48,7 @@ export async function createInProcessTarget(parts: RunTargetOptions): Promise<Ru
   // other processes.
   const { createClusterModule } = await import("../stores/in-process-cluster.ts");
   const module = createClusterModule(await loadMeasuredEngine(run.engine), cluster, timer, oracle);
-  const opened = createSessionTarget(module, { ...parts, dir: dataDir.emptyDir("run") });
+  const opened = createSessionTarget(module, { ...options, dir: dataDir.emptyDir("run") });
   let client: StoreClient | undefined;
   return {
     ...opened,

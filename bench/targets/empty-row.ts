@@ -8,16 +8,16 @@ import { describeClusterForRows } from "./row-names.ts";
 import { withSettings } from "./run-target.ts";
 
 export function createEmptyRow(run: PlannedRun): Row {
-  const { workload, clients, offer, faults, engine, engineSettings } = run;
+  const { workload, clients, offer: loadModel, faults, engine, engineSettings } = run;
   // The settings of a running cluster are unknown without a connection.
   const cluster = run.target === "remote" ? undefined : run.cluster;
   const loop: Loop =
-    offer.kind === "closed"
-      ? { ...offer, clients }
+    loadModel.kind === "closed"
+      ? { ...loadModel, clients }
       : {
           kind: "open",
-          arrivals: offer.arrivals,
-          ratePerSec: offer.ratePerSec,
+          arrivals: loadModel.arrivals,
+          ratePerSec: loadModel.ratePerSec,
           clients,
           invalid: false,
         };

@@ -186,9 +186,9 @@ function startLocalServers({ run, clock, timer, dataDir }: RunTargetOptions, kin
   const { start } = LOCAL_KINDS[kind];
   const counts = normaliseServerCounts(kind, run.store!);
   const { durability, memoryBytes } = run;
-  const shape = { ...counts, canCut: hasPartitions, durability, memoryBytes };
+  const serverOptions = { ...counts, canCut: hasPartitions, durability, memoryBytes };
   dataDir.allowTraversal();
-  return start(dataDir.emptyDir("servers"), shape, { clock, timer });
+  return start(dataDir.emptyDir("servers"), serverOptions, { clock, timer });
 }
 
 /** Returns a note if the server's configured durability differs from the requested one. */

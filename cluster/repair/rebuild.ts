@@ -327,8 +327,8 @@ function restorePartitionState(
   const nodes = held.others.map(({ node }) => node);
   const pulled = nodes.filter((node) => progress.hasPull(held.partition, node));
   const founders = new Set(pulled.filter((node) => progress.founders.has(node)));
-  const met = new Map<NodeId, CompletenessState>(pulled.map((node) => [node, "whole"]));
-  return { ...held, pulledFrom: met, founders, hasHistory, isResumed: pulled.length > 0 };
+  const pulledFrom = new Map<NodeId, CompletenessState>(pulled.map((node) => [node, "whole"]));
+  return { ...held, pulledFrom, founders, hasHistory, isResumed: pulled.length > 0 };
 }
 
 /** Whether a majority of the replicas reports `founding`, and no replica contradicts that. */

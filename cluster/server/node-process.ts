@@ -288,7 +288,7 @@ async function connectToSeeds(
   network: GrpcNetwork,
 ): Promise<readonly NodeId[]> {
   const { config, runtime, warn, signal } = parts;
-  network.applyFields(config.nodes.map(({ id, address }) => ({ id, address, sinceMs: 0 })));
+  network.addAddresses(config.nodes.map(({ id, address }) => ({ id, address, sinceMs: 0 })));
   if (config.nodes.some(({ id }) => id === config.id)) return [];
   const addresses =
     config.seeds.length > 0 ? config.seeds : config.nodes.map((founder) => founder.address);

@@ -324,7 +324,7 @@ export function findMetric(name: string): Metric | undefined {
 }
 
 /** Added to a sample's key to keep it distinct when rows have the same run number. */
-const RUNS_MAX = 2 ** 20;
+const DUPLICATE_RUN_OFFSET = 2 ** 20;
 
 /** Returns the values of an entry by repeat. Rows without the metric are left out. */
 export function readSamples(rows: readonly Row[], metric: Metric): Samples {
@@ -333,7 +333,7 @@ export function readSamples(rows: readonly Row[], metric: Metric): Samples {
     const value = metric.read(row);
     if (value === undefined || !Number.isFinite(value)) continue;
     let repeat = row.run;
-    while (samples.has(repeat)) repeat += RUNS_MAX;
+    while (samples.has(repeat)) repeat += DUPLICATE_RUN_OFFSET;
     samples.set(repeat, value);
   }
   return samples;

@@ -156,7 +156,7 @@ function buildAnswer(
     // Drop the marks: when engine settings are compared, the best candidate is determined by
     // separate confirmation runs, not by these rows.
     const workloads = chosen.map(({ entries, ...others }) => {
-      return { ...others, entries: entries.map(({ mark: _, ...place }) => place) };
+      return { ...others, entries: entries.map(({ mark: _, ...entry }) => entry) };
     });
     return {
       text: storedAnswer.text,
@@ -185,15 +185,17 @@ function buildAnswer(
 function listChoiceEntries(choice: Choice): EngineEntry[] {
   const { answer, rows, undecided, harness } = choice;
   const [best = ""] = answer.engines;
-  const first = findRivalEngines(choice, best).length === 0 ? "best" : "led";
+  const winnerMark = findRivalEngines(choice, best).length === 0 ? "best" : "led";
   const chooseMark = (row: ChoiceRow): Mark | undefined => {
     const { engine, misses, failure } = row;
     if (failure !== undefined) return undefined;
     if (misses !== undefined) return "ruled out";
     if (mayMeetRequirements(row)) return "undecided";
-    if (answer.engines.includes(engine)) return engine === best ? first : "as fast";
-    const isRival = undecided.some((pair) => pair.includes(engine) && pair.includes(best));
-    return isRival ? "undecided" : undefined;
+    if (answer.engines.includes(engine)) return engine === best ? winnerMark : "as fast";
+    const isUndecidedAgainstBest = undecided.some(
+      (pair) => pair.includes(engine) && pair.includes(best),
+    );
+    return isUndecidedAgainstBest ? "undecided" : undefined;
   };
   const entries = rows.map((row) => {
     return { engine: row.engine, mark: chooseMark(row), value: row.opsPerSec, metrics: row };
@@ -266,7 +268,7 @@ const COLUMNS_MAX = 8;
 
 function renderWorkloadTable(workloads: readonly Workload[], subjects: readonly Subject[]): Markup {
   const engines = listEngines(workloads, subjects);
-  const metrics = workloads.flatMap(({ entries }) => entries.map((place) => place.metrics));
+  const metrics = workloads.flatMap(({ entries }) => entries.map((entry) => entry.metrics));
   const names = engines.map((engine) => renderEngineName(engine, subjects, metrics));
   const titles = workloads.map(({ title, set }) => {
     if (set === undefined) return html`${title}`;
@@ -305,7 +307,7 @@ function renderRateCell(
   engine: string,
   subjects: readonly Subject[],
 ): Markup {
-  const found = entries.find((place) => place.engine === engine);
+  const found = entries.find((entry) => entry.engine === engine);
   if (found?.metrics.failure !== undefined) return html`<td>failed</td>`;
   if (found?.value === undefined) return html`<td>${ABSENT}</td>`;
   const text = set?.open ? formatNanoseconds(found.value) : formatRate(found.value);
@@ -384,7 +386,7 @@ function createRankingChart(
   });
   if (bars.length === 0) return undefined;
   const isOpen = set?.open === true;
-  const rate = isSettled(set) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
+  const rate = isRankedWithCompactions(set) ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
   return {
     kind: "bars",
     id: "answer-bars",
@@ -392,11 +394,11 @@ function createRankingChart(
     title: isOpen ? "Response time, p99" : rate.title,
     y: isOpen ? "nanoseconds" : "rate",
     // An exported image of the chart has no title, so the axis carries this caveat.
-    axis: isSettled(set) ? "compactions included" : "",
+    axis: isRankedWithCompactions(set) ? "compactions included" : "",
   };
 }
 
-function isSettled(set: ComparisonSet | undefined): boolean {
+function isRankedWithCompactions(set: ComparisonSet | undefined): boolean {
   return set !== undefined && chooseRankingMetric(set) === SETTLED_OPS_PER_SEC;
 }
 
@@ -430,20 +432,20 @@ function renderMetricTable(
   { entries }: Workload,
   subjects: readonly Subject[],
   shown: readonly ChoiceColumn[],
-  checked: readonly Metric[],
+  metricsToCheckForProblems: readonly Metric[],
 ): Markup {
   const all = entries.map(({ metrics }) => metrics);
   const head = shown.map(({ title: [first, ...more] }) => {
     return html`<th class="n">${first}${more.map((line) => html`<br>${line}`)}</th>`;
   });
-  const rows = entries.map((place) => {
+  const rows = entries.map((entry) => {
     const cells = shown.map(({ read, format }) => {
-      const value = read(place.metrics);
+      const value = read(entry.metrics);
       return html`<td>${value === undefined ? ABSENT : format(value)}</td>`;
     });
-    const engineName = renderEngineName(place.engine, subjects, all);
-    const name = html`<th scope="row">${engineName} ${renderMark(place)}
-${place.group && renderProblemNote(place.group, checked)}</th>`;
+    const engineName = renderEngineName(entry.engine, subjects, all);
+    const name = html`<th scope="row">${engineName} ${renderMark(entry)}
+${entry.group && renderProblemNote(entry.group, metricsToCheckForProblems)}</th>`;
     return html`<tr>${name}${cells}</tr>`;
   });
   return html`<div class="scroll" tabindex="0"><table class="overview figures">
@@ -494,9 +496,14 @@ function renderLegend(workloads: readonly Workload[]): Markup | undefined {
     return entries.some(({ mark }) => mark === name);
   });
   const marks = used.map((name) => html`<b>${name}</b>: ${MARKS[name]}. `);
-  const settled = workloads.filter(({ set }) => isSettled(set)).map(({ title }) => title);
-  const where = settled.length === workloads.length ? "" : ` in ${settled.join(", ")}`;
-  const rate = `Operations/s${settled.length === 0 ? "" : `, compactions included${where}`}`;
+  const titlesWithCompactions = workloads
+    .filter(({ set }) => isRankedWithCompactions(set))
+    .map(({ title }) => title);
+  const where =
+    titlesWithCompactions.length === workloads.length
+      ? ""
+      : ` in ${titlesWithCompactions.join(", ")}`;
+  const rate = `Operations/s${titlesWithCompactions.length === 0 ? "" : `, compactions included${where}`}`;
   const metricNote = workloads.some(({ set }) => set?.open)
     ? `${rate}; p99 response time for open-loop workloads. `
     : `${rate}. `;

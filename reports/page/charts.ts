@@ -63,8 +63,12 @@ export function createRankingBarChart(set: ComparisonSet): BarChart | undefined 
   const chart = createMetricBarChart(set, metric);
   if (chart === undefined) return undefined;
   if (set.open) return { ...chart, title: "Response time, p99", axis: "response time, p99" };
-  const settled = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
-  return { ...chart, title: `Throughput${settled}`, axis: `operations per second${settled}` };
+  const compactionsSuffix = metric === SETTLED_OPS_PER_SEC ? ", compactions included" : "";
+  return {
+    ...chart,
+    title: `Throughput${compactionsSuffix}`,
+    axis: `operations per second${compactionsSuffix}`,
+  };
 }
 
 /**

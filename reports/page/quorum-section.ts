@@ -264,10 +264,10 @@ export function renderQuorumSection(
   const chart = createStalenessChart(lines);
   const chartMarkup = chart && renderChart(chart, formatChartCaption(lines));
   const constantColumns = PARAMETER_COLUMNS.filter((column) => !isVarying(column, lines));
-  const isForAll = constantColumns.every(({ text }) => {
+  const allHaveParameters = constantColumns.every(({ text }) => {
     return new Set(lines.map((line) => text(getFirstRow(line)))).size === 1;
   });
-  const where = isForAll ? "for all settings" : "for all settings that have the parameter";
+  const where = allHaveParameters ? "for all settings" : "for all settings that have the parameter";
   const shared = constantColumns
     .map(({ describeShared, ...column }) => ({
       describeShared,
@@ -318,7 +318,7 @@ function describeBestSetting(lines: readonly QuorumLine[]): string | undefined {
   const sorted = ranking.places.flat().flatMap((group) => {
     return checked.filter(({ rows }) => rows === group.rows).map((line) => ({ ...line, group }));
   });
-  const [fastestClean, ...rivals] = sorted.filter((line) => {
+  const [fastestClean, ...otherClean] = sorted.filter((line) => {
     return line.stale!.median === 0 && countLostWrites(line) === 0 && !isContradictedByModel(line);
   });
   if (fastestClean === undefined) return undefined;
@@ -348,7 +348,7 @@ function describeBestSetting(lines: readonly QuorumLine[]): string | undefined {
       `requires ${RANKING_RUNS_MIN} runs each.`
     );
   }
-  const pairs = rivals.map(({ subject, group }) => {
+  const pairs = otherClean.map(({ subject, group }) => {
     return { name: subject.name, ...ranking.compare(fastestClean.group, group) };
   });
   const ties = (["equivalent", "inconclusive"] as const).flatMap((verdict) => {
@@ -377,8 +377,8 @@ function formatChartCaption(lines: readonly QuorumLine[]): string {
   if (error === undefined) return `${measured} There is no prediction for these settings.`;
   const sources = lines.flatMap(({ rows }) => rows.map((row) => row.staleness?.predicted?.from));
   const from = [...new Set(sources)].filter((source) => source !== undefined).join("; ");
-  const off = `Predictions are off by ${formatDigits(error)} percentage points (RMSE)`;
-  return `${measured} Diamond: predicted from ${from}. ${off}.`;
+  const errorText = `Predictions are off by ${formatDigits(error)} percentage points (RMSE)`;
+  return `${measured} Diamond: predicted from ${from}. ${errorText}.`;
 }
 
 function getFirstRow({ rows, failed }: QuorumLine): Row {
@@ -399,12 +399,14 @@ function listDistinctValues({ text }: ParameterColumn, lines: readonly QuorumLin
 function renderCostTable(lines: readonly QuorumLine[]): Markup {
   const settings = PARAMETER_COLUMNS.filter((column) => isVarying(column, lines));
   const isPredicted = lines.some(({ predicted }) => predicted !== undefined);
-  const ages = [STALENESS_P50, PARTITIONED_STALE_READS, PARTITIONED_STALENESS_P50].filter(
-    ({ read }) => {
-      return lines.some(({ rows }) => rows.some((row) => read(row) !== undefined));
-    },
-  );
-  const costs = [...COST_COLUMNS, ...ages];
+  const stalenessColumns = [
+    STALENESS_P50,
+    PARTITIONED_STALE_READS,
+    PARTITIONED_STALENESS_P50,
+  ].filter(({ read }) => {
+    return lines.some(({ rows }) => rows.some((row) => read(row) !== undefined));
+  });
+  const costs = [...COST_COLUMNS, ...stalenessColumns];
   const metricNames = [...costs.map(({ name }) => name), "Stale reads"];
   const after = [...(isPredicted ? ["Predicted"] : []), LOST_UPDATES.name, AVAILABILITY.name];
   const head = [

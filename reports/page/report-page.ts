@@ -99,10 +99,12 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
   const shown = results.length === 1 ? results[0]!.answer?.about : undefined;
   const quorums = renderQuorumSection(buildQuorumLines(results, sets, subjects), shown);
   const isOnlyClusters = engineVerdicts.length === 0;
-  const isAnswered = results.some(({ choices, answer }) => (choices ?? answer) !== undefined);
+  const hasRecommendation = results.some(
+    ({ choices, answer }) => (choices ?? answer) !== undefined,
+  );
   // Defined if different kinds of store (engines, clusters, databases) ran the same workload.
-  const mixed = isAnswered ? undefined : summarizeMixedStores(sets);
-  const isQuorumsFirst = isOnlyClusters && mixed === undefined;
+  const mixed = hasRecommendation ? undefined : summarizeMixedStores(sets);
+  const isQuorumTableOnTop = isOnlyClusters && mixed === undefined;
   const engines = renderTargetSection("engines", "Engines", engineVerdicts, context);
   const sweeps = renderSweepSection(isMeasured ? subjects : listReportSubjects(all, labels));
   const memory = renderMemorySections(subjects, results[0]!.choices);
@@ -112,7 +114,7 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
     clusterVerdicts,
     context,
     [
-      ...(isQuorumsFirst ? [] : [renderAnswerLine(quorums?.answer), quorums?.table]),
+      ...(isQuorumTableOnTop ? [] : [renderAnswerLine(quorums?.answer), quorums?.table]),
       quorums?.details,
     ],
   );
@@ -125,10 +127,10 @@ function buildReportParts(all: readonly Result[], options: ReportOptions) {
         ? renderAnswerSection(results, clusterVerdicts, subjects, quorumAnswer)
         : renderAnswerSection(results, engineVerdicts, subjects);
   const computed = renderComputedSection(all);
-  const first = isMeasured || computed === undefined ? answer.markup : undefined;
+  const answerMarkup = isMeasured || computed === undefined ? answer.markup : undefined;
   const body = html`<main>
 ${renderHeader(title, results)}
-${isAnswered ? [first, sweeps.markup] : [sweeps.markup, first]}
+${hasRecommendation ? [answerMarkup, sweeps.markup] : [sweeps.markup, answerMarkup]}
 ${results.flatMap((result) => renderAgreement(result) ?? [])}${renderClaimsSection(results)}
 ${computed}
 ${renderConsistencyChecks(results)}
@@ -156,10 +158,10 @@ function isClusterSet({ groups }: ComparisonSet): boolean {
 }
 
 function getClustersTitle(verdicts: readonly SetVerdict[]): string {
-  return areVirtual(verdicts) ? "Simulated clusters" : "Clusters";
+  return areSimulated(verdicts) ? "Simulated clusters" : "Clusters";
 }
 
-function areVirtual(verdicts: readonly SetVerdict[]): boolean {
+function areSimulated(verdicts: readonly SetVerdict[]): boolean {
   return verdicts.every(({ set }) => isVirtual(set.groups));
 }
 
@@ -168,7 +170,7 @@ function buildClusterAnswer(
   { answer, table }: NonNullable<ReturnType<typeof renderQuorumSection>>,
   verdicts: readonly SetVerdict[],
 ): Parameters<typeof renderAnswerSection>[3] {
-  if (answer !== undefined && areVirtual(verdicts)) return { text: answer, table };
+  if (answer !== undefined && areSimulated(verdicts)) return { text: answer, table };
   return { text: undefined, table: html`${renderAnswerLine(answer)}${table}` };
 }
 
@@ -188,9 +190,9 @@ function renderTargetSection(
   title: string,
   verdicts: readonly SetVerdict[],
   { results, labels, detail }: ReportContext,
-  first: readonly (Markup | undefined)[] = [],
+  leadingMarkup: readonly (Markup | undefined)[] = [],
 ): { readonly markup: Markup; readonly charts: readonly ChartSpec[] } {
-  if (verdicts.length === 0 && first.every((each) => each === undefined))
+  if (verdicts.length === 0 && leadingMarkup.every((each) => each === undefined))
     return { markup: html``, charts: [] };
   const sets = verdicts.map(({ set }) => set);
   // Latencies below the clock resolution are meaningless, and a log axis cannot show 0.
@@ -211,7 +213,7 @@ function renderTargetSection(
 <section id="${id}">
 <h2>${title}</h2>
 ${cores.length === 0 ? undefined : html`<ul id="${id}-cores">${cores}</ul>`}
-${first}
+${leadingMarkup}
 ${sections.map((section) => section.markup)}
 ${renderCompareSection(compare)}${modelTable}${statistics}${renderCostTable(sets, id)}
 </section>`;

@@ -24,7 +24,7 @@ export function renderSameWorkloadSection(
   cores: number,
 ): Markup {
   const isTitled = workloads.length > 1;
-  const bodies = workloads.map((work) => renderWorkloadBody(work, isTitled));
+  const bodies = workloads.map((workload) => renderWorkloadBody(workload, isTitled));
   const latencyTitle = workloads.some(({ set }) => set.open) ? "Response time, p99" : "p99";
   return html`<div class="verdict" id="verdict"><p class="answer">${text}</p>
 <div class="scroll" tabindex="0"><table class="overview works" id="overview">
@@ -63,12 +63,12 @@ function renderStoreRow(group: Group, isFastest: boolean, highest: number): Mark
   const rate = computeSpread(rows.map(getRowRate));
   const percent = Math.max(1, Math.round((100 * (rate?.median ?? 0)) / highest) || 1);
   const bar = html`<span class="share c${subject.slot}" style="width:${percent}%"></span>`;
-  const settled = computeSpread(rows.map(getSettledRate))?.median;
-  const settledNote =
-    settled === undefined
+  const rateWithCompaction = computeSpread(rows.map(getSettledRate))?.median;
+  const compactionNote =
+    rateWithCompaction === undefined
       ? undefined
-      : html`<small class="range">${formatRate(settled)} with compaction</small>`;
-  const rateCell = renderRangeCell(rate, formatRate, html`${settledNote}${bar}`);
+      : html`<small class="range">${formatRate(rateWithCompaction)} with compaction</small>`;
+  const rateCell = renderRangeCell(rate, formatRate, html`${compactionNote}${bar}`);
   const lossCondition = describeWriteLossCondition(first) ?? ABSENT;
   return html`<tr><th scope="row">${renderSubjectName(subject)}${mark}
 <small>${describeCopies(first)}</small>${renderProblemNote(group, SPEED_METRICS)}</th>
@@ -112,15 +112,15 @@ function renderObservedAnomalies(rows: readonly Row[]): Markup | undefined {
   return seen.length === 0 ? undefined : html`<small class="range">${seen.join(", ")}</small>`;
 }
 
-function formatLegend(works: readonly SetVerdict[], cores: number): string {
-  const rows = works.flatMap(({ set }) => set.groups.flatMap((group) => group.rows));
-  const [first] = works as [SetVerdict];
+function formatLegend(workloads: readonly SetVerdict[], cores: number): string {
+  const rows = workloads.flatMap(({ set }) => set.groups.flatMap((group) => group.rows));
+  const [first] = workloads as [SetVerdict];
   const hasLocalNodes = rows.some(({ target }) => target === "processes");
   const sharedCoresNote =
     `The cluster nodes shared this machine's ${cores} ` + "cores with the load generator.";
   return [
     "Each cell shows the median over the runs, with the min–max range below it.",
-    ...(works.length === 1
+    ...(workloads.length === 1
       ? [`All stores ran with ${first.set.conditions.replaceAll(" · ", ", ")}.`]
       : []),
     "The data loss column assumes that each server runs on its own machine.",

@@ -96,7 +96,7 @@ export function createCpuChart(set: ComparisonSet): LineChart | undefined {
     title: "Busy CPU cores over time",
     y: "times",
     counters: [["cpuNs", "busy", "solid"]],
-    size: 1e9,
+    unitDivisor: 1e9,
   });
 }
 
@@ -118,14 +118,18 @@ interface CounterChartPlan extends Pick<TimeChartPlan, "id" | "title" | "y"> {
   /** The counter whose increase is the denominator. Defaults to the elapsed seconds. */
   readonly per?: string;
   /** Constant divisor that converts the counters to the chart's unit. Default: 1. */
-  readonly size?: number;
+  readonly unitDivisor?: number;
 }
 
 /** Charts the increase of counters between samples. Returns undefined if no engine has them. */
 function createCounterChart(set: ComparisonSet, plan: CounterChartPlan): LineChart | undefined {
-  const { counters, per, size = 1, ...chart } = plan;
+  const { counters, per, unitDivisor = 1, ...chart } = plan;
   const metrics = counters.map(([field, name, dash]) => {
-    return { name, dash, points: (row: Row) => computeIncreasePoints(row, field, per, size) };
+    return {
+      name,
+      dash,
+      points: (row: Row) => computeIncreasePoints(row, field, per, unitDivisor),
+    };
   });
   return createStoreTimeChart(set, { ...chart, metrics });
 }
@@ -156,7 +160,7 @@ function computeIncreasePoints(
   row: Row,
   field: string,
   per: string | undefined,
-  size: number,
+  unitDivisor: number,
 ): Points {
   const points: number[] = [];
   const samples = row.samples ?? [];
@@ -164,7 +168,7 @@ function computeIncreasePoints(
     const before = samples[i]!;
     const getIncrease = (name: string) => (stats[name] ?? Number.NaN) - (before.stats[name] ?? 0);
     const divisor = per === undefined ? (atMs - before.atMs) / 1000 : getIncrease(per);
-    const value = getIncrease(field) / size / divisor;
+    const value = getIncrease(field) / unitDivisor / divisor;
     // A counter may first appear after the warm-up, or reset when a new process starts.
     if (!(before.stats[field] !== undefined && divisor > 0 && value >= 0)) return;
     points.push(roundForChart(atMs / 1000), roundForChart(value));

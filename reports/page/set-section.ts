@@ -77,7 +77,7 @@ export function renderSetSection(
   floorNs: number,
   detail: Detail,
 ): SetSection {
-  const thin = thinSet(set, detail);
+  const downsampled = thinSet(set, detail);
   // A store is marked for problems in any of its runs, even if the chart shows only the median run.
   const markProblems = (shown: ComparisonSet, metric: Metric): ComparisonSet => {
     const groups = shown.groups.map((group, i) => {
@@ -88,8 +88,8 @@ export function renderSetSection(
     });
     return { ...shown, groups };
   };
-  const marked = markProblems(thin, OPS_PER_SEC);
-  const amplified = markProblems(thin, WRITE_AMPLIFICATION);
+  const markedForThroughput = markProblems(downsampled, OPS_PER_SEC);
+  const markedForAmplification = markProblems(downsampled, WRITE_AMPLIFICATION);
   const charts: ChartSpec[] = [];
   const addChart = (spec: ChartSpec | undefined, caption: string): Markup | undefined => {
     if (spec === undefined) return undefined;
@@ -101,22 +101,28 @@ export function renderSetSection(
   const chartMarkup = detail.charts !== "none" && [
     addChart(createRankingBarChart(set), formatBarsCaption(set)),
     addChart(createPercentileChart(markProblems(set, P99), floorNs), formatPercentilesCaption(set)),
-    addOptionalChart(() => createThroughputChart(marked), formatThroughputCaption(set)),
-    addChart(createLatencyChart(markProblems(thin, P99), floorNs), formatLatencyCaption(set)),
+    addOptionalChart(
+      () => createThroughputChart(markedForThroughput),
+      formatThroughputCaption(set),
+    ),
+    addChart(
+      createLatencyChart(markProblems(downsampled, P99), floorNs),
+      formatLatencyCaption(set),
+    ),
     addOptionalChart(
       () => createHeatChart(markProblems(set, P99), floorNs),
       formatHeatMapCaption(set),
     ),
-    addOptionalChart(() => createSuccessRateChart(thin), formatSuccessRateCaption(set)),
-    addOptionalChart(() => createSizeChart(marked), SAMPLED_CAPTION),
+    addOptionalChart(() => createSuccessRateChart(downsampled), formatSuccessRateCaption(set)),
+    addOptionalChart(() => createSizeChart(markedForThroughput), SAMPLED_CAPTION),
     addOptionalChart(
-      () => createWriteAmplificationChart(amplified),
+      () => createWriteAmplificationChart(markedForAmplification),
       `${WRITTEN_CAPTION}${describeEventLanes(set)}`,
     ),
-    addOptionalChart(() => createReadAmplificationChart(amplified), READ_CAPTION),
-    addOptionalChart(() => createEngineStatsChart(marked), SAMPLED_CAPTION),
-    addOptionalChart(() => createCpuChart(marked), PROCESS_CAPTION),
-    addOptionalChart(() => createDeviceIoChart(marked), PROCESS_CAPTION),
+    addOptionalChart(() => createReadAmplificationChart(markedForAmplification), READ_CAPTION),
+    addOptionalChart(() => createEngineStatsChart(markedForThroughput), SAMPLED_CAPTION),
+    addOptionalChart(() => createCpuChart(markedForThroughput), PROCESS_CAPTION),
+    addOptionalChart(() => createDeviceIoChart(markedForThroughput), PROCESS_CAPTION),
   ];
   const reasons = choice && listChoiceReasons(choice).map((line) => html`<li>${line}</li>`);
   const body = html`<p class="conditions">${set.conditions}</p>

@@ -47,7 +47,7 @@ export function renderSweepSection(
   const isOpen = rows.every(({ loop }) => loop.kind === "open");
   // `settled` is the throughput including the time to finish pending compactions.
   const isSettled = rows.every(({ settled }) => settled !== undefined);
-  const first = isOpen ? P99 : isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
+  const preferredMetric = isOpen ? P99 : isSettled ? SETTLED_OPS_PER_SEC : OPS_PER_SEC;
   const highest = metrics.map((metric) => summarizeForChart(rows, metric)?.max ?? 0);
   const drawn = sweeps.map(({ title, setting, lines }, index) => {
     const chart = createSweepChart({
@@ -56,7 +56,7 @@ export function renderSweepSection(
       setting,
       metrics: metrics.map(getChartLabel),
       // Fall back to the first metric, throughput, if the preferred one is missing (no latencies).
-      initial: Math.max(0, metrics.indexOf(first)),
+      initial: Math.max(0, metrics.indexOf(preferredMetric)),
       lines: lines.map(({ points, ...line }) => ({
         ...line,
         points: points.map((point) => ({

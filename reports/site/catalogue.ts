@@ -31,8 +31,8 @@ export function listSiteResults(
   const sorted = markCopies(summaries).toSorted((a, b) => {
     return a.startedAt + a.address < b.startedAt + b.address ? 1 : -1;
   });
-  const ranking = sorted.filter(({ address }) => !notices.has(address));
-  const repeats = Map.groupBy(ranking, (summary) => summary.repeats?.address);
+  const current = sorted.filter(({ address }) => !notices.has(address));
+  const repeats = Map.groupBy(current, (summary) => summary.repeats?.address);
   return sorted.map((summary) => ({
     ...summary,
     notice: notices.get(summary.address),
@@ -112,8 +112,8 @@ export function compareVersions(left: RankedStore, right: RankedStore): number {
  * stores from hiding the leader.
  */
 export function selectFrontPageEntries(entries: readonly QuestionEntry[]): QuestionEntry[] {
-  const ranking = entries.filter(isCurrentEntry);
-  const ranked = ranking.filter((entry) => entry.ranking.leaders.length > 0);
+  const current = entries.filter(isCurrentEntry);
+  const ranked = current.filter((entry) => entry.ranking.leaders.length > 0);
   const shown: QuestionEntry[] = [];
   for (const entry of ranked) {
     const isCovered = shown.some((newer) => {
@@ -122,5 +122,5 @@ export function selectFrontPageEntries(entries: readonly QuestionEntry[]): Quest
     });
     if (!isCovered) shown.push(entry);
   }
-  return shown.length > 0 ? shown : ranking.slice(0, 1);
+  return shown.length > 0 ? shown : current.slice(0, 1);
 }

@@ -161,8 +161,14 @@ const NON_WORKLOAD_SETTINGS = new Set([
 function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
   const { config, environment, choices = {} } = result;
   const row = set.groups[0]!.rows[0]!;
-  const work = Object.entries(config).filter(([name]) => !NON_WORKLOAD_SETTINGS.has(name));
-  const key = [getMachineKey(environment), getConditionsKey(row), Object.fromEntries(work)];
+  const workloadSettings = Object.entries(config).filter(
+    ([name]) => !NON_WORKLOAD_SETTINGS.has(name),
+  );
+  const key = [
+    getMachineKey(environment),
+    getConditionsKey(row),
+    Object.fromEntries(workloadSettings),
+  ];
   const groups = set.groups.filter(({ subject }) => !measuresHarness(subject));
   const choice = Object.hasOwn(choices, set.benchmark) ? choices[set.benchmark] : undefined;
   // A choice can rank external databases together with engines, whereas a comparison set cannot.
@@ -173,13 +179,13 @@ function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
   const { metric } = verdict;
   // An earlier release may have based its choice on runs that the current checks reject.
   const isUsable = groups.every((group) => findGroupProblem(group, metric) === undefined);
-  const isChosen = isUsable && coversChoice;
-  const rankedNames = isChosen
+  const usesChoice = isUsable && coversChoice;
+  const rankedNames = usesChoice
     ? []
     : verdict.places.flat().map(({ group }) => formatStoreName(group));
   const stores = groups.flatMap((group) => {
     // A choice ranks by the geometric mean.
-    const chosen = isChosen
+    const chosen = usesChoice
       ? choice!.rows.find(({ engine }) => engine === group.subject.engine)
       : undefined;
     return buildRankedStore(verdict, group, environment).map((store) => {
@@ -205,7 +211,7 @@ function buildRanking(result: Result, set: ComparisonSet): QuestionRanking {
         (set.open ? a.median - b.median : b.median - a.median)
       );
     }),
-    ...(isChosen ? describeChoiceLead(result, set, choice!) : describeSetLead(verdict)),
+    ...(usesChoice ? describeChoiceLead(result, set, choice!) : describeSetLead(verdict)),
   };
 }
 
@@ -273,13 +279,13 @@ function describeChoiceLead(
   if (best === undefined || rows.length === 1) {
     return { leaders: [], sure: "not ranked", text: answer.text };
   }
-  const rivals = findRivalEngines(choice, best);
-  const leaders = [...answer.engines, ...rivals].map((name) => {
+  const undecidedEngines = findRivalEngines(choice, best);
+  const leaders = [...answer.engines, ...undecidedEngines].map((name) => {
     const group = set.groups.find(({ subject }) => subject.engine === name);
     return markExternal(formatEngineLabel(name, rows), group);
   });
   const { text } = answer;
-  if (rivals.length > 0) {
+  if (undecidedEngines.length > 0) {
     const confidence = `inconclusive: ${describeTrialsNeeded(findInconclusivePairs(choice, best))}`;
     return { leaders, sure: confidence, text };
   }
@@ -287,8 +293,9 @@ function describeChoiceLead(
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
   // A label differs from the engine's name if it ran at another durability level; omit the ratio
   // then.
-  const isFair = next !== undefined && formatEngineLabel(next.slower, rows) === next.slower;
-  if (!isFair || formatEngineLabel(best, rows) !== best)
+  const isRunnerUpComparable =
+    next !== undefined && formatEngineLabel(next.slower, rows) === next.slower;
+  if (!isRunnerUpComparable || formatEngineLabel(best, rows) !== best)
     return { leaders, sure: "high confidence", text };
   const confidence =
     `high confidence: ${formatDigits(next.ratio)} x ${next.slower} ` +
@@ -297,15 +304,16 @@ function describeChoiceLead(
 }
 
 function describeSetLead(verdict: SetVerdict): Lead {
-  const { set, places: rankedNames, text, compare } = verdict;
+  const { set, places, text, compare } = verdict;
   const contenders = listContenders(verdict);
   const leaders = contenders.map(formatStoreName);
   if (leaders.length === 0) return { leaders, sure: "not ranked", text };
-  const [best, ...others] = rankedNames.flat().map(({ group }) => group) as [Group, ...Group[]];
+  const [best, ...others] = places.flat().map(({ group }) => group) as [Group, ...Group[]];
   if (leaders.length > 1) {
     const pairs = contenders.flatMap((other) => (other === best ? [] : [compare(best, other)!]));
-    const open = pairs.filter(({ verdict }) => verdict === "inconclusive");
-    const confidence = open.length === 0 ? EQUIVALENT : `inconclusive: ${describeRunsNeeded(open)}`;
+    const inconclusive = pairs.filter(({ verdict }) => verdict === "inconclusive");
+    const confidence =
+      inconclusive.length === 0 ? EQUIVALENT : `inconclusive: ${describeRunsNeeded(inconclusive)}`;
     return { leaders, sure: confidence, text };
   }
   const next = formatStoreName(others[0]!);

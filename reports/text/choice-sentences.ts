@@ -43,8 +43,8 @@ export function summariseChoices(choices: ReadonlyMap<string, Choice>): string {
     if (inconclusiveChoices.length === 0) {
       return `Recommended: ${name}. No engine was faster in any of the ${all.length} workloads.`;
     }
-    const isAlone = all.every(([, { answer }]) => answer.engines[0] === first);
-    const led = isAlone ? "led" : "led or shared the lead";
+    const isAlwaysFirst = all.every(([, { answer }]) => answer.engines[0] === first);
+    const led = isAlwaysFirst ? "led" : "led or shared the lead";
     return `${name} ${led} in each of the ${all.length} workloads, but other ${caveatTail}`;
   }
   const workloads = new Map<string, string[]>();
@@ -191,7 +191,11 @@ function describeLead(pair: OrderedPair, rows: readonly ChoiceRow[]): string {
  * Describes an inconclusive comparison. Results of version 1 of the ranking method store no ratio
  * for such a pair.
  */
-function describeRivalry({ rows, inconclusive }: Choice, engine: string, best: string): string {
+function describeInconclusiveComparison(
+  { rows, inconclusive }: Choice,
+  engine: string,
+  best: string,
+): string {
   const text = `inconclusive against ${formatEngineLabel(best, rows)}`;
   const pair = inconclusive?.find(({ ahead, behind }) => ahead === best && behind === engine);
   if (
@@ -220,7 +224,7 @@ export function listChoiceReasons(choice: Choice): string[] {
     const { engine, failure, misses = [], wishes = [], unsteady = [] } = row;
     const { address, durability, compactionLeftBytes } = row;
     const pair = pairs.find(({ faster, slower }) => faster === best && slower === engine);
-    const isRival =
+    const isUndecidedAgainstBest =
       engine !== best &&
       undecided.some((names) => names.includes(engine) && names.includes(best ?? ""));
     const reasons = [
@@ -228,7 +232,7 @@ export function listChoiceReasons(choice: Choice): string[] {
       ...misses.map((text) => `does not meet ${text}`),
       ...wishes.filter(({ verdict }) => verdict === "undecided").map(describeUndecidedRequirement),
       ...(pair === undefined ? [] : [describeLead(pair, rows)]),
-      ...(isRival ? [describeRivalry(choice, engine, best!)] : []),
+      ...(isUndecidedAgainstBest ? [describeInconclusiveComparison(choice, engine, best!)] : []),
       ...(address === undefined
         ? []
         : [`runs at ${address}, so only client-side metrics are measured`]),

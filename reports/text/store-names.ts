@@ -33,19 +33,21 @@ export function shortenStoreNames(all: readonly Subject[]): Subject[] {
     if (!isCluster(subject) || (isExternal && clusterTokens !== undefined)) return subject;
     const shared = isExternal ? externalTokens : clusterTokens;
     const tokens = subject.store.split(TOKEN_SEPARATOR);
-    const own = tokens.filter((token) => !shared!.has(token)).map(formatToken);
+    const distinguishing = tokens.filter((token) => !shared!.has(token)).map(formatToken);
     const suffix = subject.name.slice(subject.store.length);
     if (isExternal || !isMixed || getFirstRow(subject).target === "sim") {
       return {
         ...subject,
-        name: (own.length > 0 ? own : tokens.map(formatToken)).join(" ") + suffix,
+        name:
+          (distinguishing.length > 0 ? distinguishing : tokens.map(formatToken)).join(" ") + suffix,
       };
     }
     const [engine] = tokens;
     const soleName = engine === "cluster" ? engine : `cluster of ${engine}`;
     return {
       ...subject,
-      name: (own.length === 0 ? soleName : `cluster ${own.join(" ")}`) + suffix,
+      name:
+        (distinguishing.length === 0 ? soleName : `cluster ${distinguishing.join(" ")}`) + suffix,
     };
   });
 }

@@ -2,7 +2,7 @@
 // process, which saves one process start per cluster.
 
 import type { Exit } from "../../bench/system/usage.ts";
-import { cli, type Ended, heardCli, type Said } from "../bench/cli/run-cli.ts";
+import { type CliOutcome, type CliOutput, cli, runCliWithListener } from "../bench/cli/run-cli.ts";
 
 interface StartedNode {
   readonly id: string;
@@ -18,20 +18,20 @@ export interface ProcessCluster {
   /** The value of RINGBENCH_CLUSTER that the command prints for clients. */
   readonly address: string;
   /** Resolves when the `cluster up` command, which supervises the nodes, exits. */
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<CliOutcome>;
 }
 
 /** The running `cluster up` commands, by cluster folder. */
-const running = new Map<string, Promise<Ended>>();
+const running = new Map<string, Promise<CliOutcome>>();
 
 /** Resolves when all nodes are serving, or when the command has exited. */
 export async function clusterUp(dir: string, ...args: string[]): Promise<ProcessCluster> {
   const argv = ["cluster", "up", "--engine", "memory", "--dir", dir, ...args, "--json"];
-  const ready = Promise.withResolvers<Said>();
-  const ended = heardCli((output) => {
+  const ready = Promise.withResolvers<CliOutput>();
+  const ended = runCliWithListener((output) => {
     if (output.out !== "") ready.resolve(output);
   }, argv);
-  const first: Said | Ended = await Promise.race([ready.promise, ended]);
+  const first: CliOutput | CliOutcome = await Promise.race([ready.promise, ended]);
   const { out, err } = first;
   const exit = "exit" in first ? first.exit : undefined;
   if (exit === undefined) running.set(dir, ended);
@@ -45,7 +45,7 @@ export async function clusterUp(dir: string, ...args: string[]): Promise<Process
 }
 
 /** Resolves when the nodes and the command that supervises them have exited. */
-export async function clusterDown(dir: string): Promise<Ended> {
+export async function clusterDown(dir: string): Promise<CliOutcome> {
   const result = await cli("cluster", "down", "--dir", dir);
   const ended = running.get(dir);
   running.delete(dir);

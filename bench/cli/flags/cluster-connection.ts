@@ -38,11 +38,11 @@ export function connectToCluster(
   flags: AddressFlags,
   onPeer?: ConnectOptions["onPeer"],
 ): Promise<Connection> {
-  const world = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
+  const runtime = createRuntimeWithoutNetwork(`client-${process.pid}`, context);
   const addresses = readClusterAddresses(flags);
   // `turns` schedules work for a later tick of the event loop.
   return connect(
-    { ...world, turns: context.timer },
+    { ...runtime, turns: context.timer },
     { addresses, ...readClientCredentials(flags), ...(onPeer && { onPeer }) },
   );
 }

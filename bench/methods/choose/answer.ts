@@ -35,7 +35,7 @@ export function buildAnswer(
   });
   const engines = [best, ...equal];
   const labels = engines.map((name) => formatEngineLabel(name, rows));
-  const rivals = findRivalEngines({ rows, ...ordering }, best).map((name) =>
+  const contenders = findRivalEngines({ rows, ...ordering }, best).map((name) =>
     formatEngineLabel(name, rows),
   );
   const rate = `${formatRate(eligible[0]!.opsPerSec)} operations/s`;
@@ -49,10 +49,10 @@ export function buildAnswer(
     };
   }
   const sentences = [
-    rivals.length === 0
+    contenders.length === 0
       ? `Recommended: ${joinWithConjunction(labels, "or")} (${rate}).`
       : `${joinWithConjunction(labels)} ${led} with ${rate}, but ` +
-        `${joinWithConjunction(rivals)} may be as fast: ` +
+        `${joinWithConjunction(contenders)} may be as fast: ` +
         `${describeTrialsNeeded(findInconclusivePairs({ rows, ...ordering }, best))}.`,
     ...(equal.length === 0 ? [] : [`${joinWithConjunction(labels)} are equally fast.`]),
     ...describeLead(eligible, ordering),

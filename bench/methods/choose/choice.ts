@@ -73,10 +73,10 @@ export function buildChoice(all: readonly EngineRecord[], options: ChoiceOptions
 
 /** Whether measuring longer would change nothing: all verdicts are decided and metrics steady. */
 export function isConclusive({ undecided, rows }: Choice): boolean {
-  const isSettled = ({ steady, wishes = [] }: ChoiceRow) =>
+  const isFinal = ({ steady, wishes = [] }: ChoiceRow) =>
     steady !== false &&
     wishes.every(({ verdict, interval }) => verdict !== "undecided" || !interval);
-  return undecided.length === 0 && rows.every(isSettled);
+  return undecided.length === 0 && rows.every(isFinal);
 }
 
 function isPersistent({ supports }: EngineRecord): boolean {

@@ -162,8 +162,8 @@ async function measureAnswer(
   try {
     const measured = await measureUntilDecided(run, {
       seconds,
-      isDecided: (all, errorShare) =>
-        isConclusive(buildChoice(all, { workload, requirements, errorFraction: errorShare })),
+      isDecided: (all, errorFraction) =>
+        isConclusive(buildChoice(all, { workload, requirements, errorFraction })),
     });
     const remaining = listRemaining(records);
     const hasTooFewTrials =
@@ -176,14 +176,14 @@ async function measureAnswer(
     }
     const harness = await measureHarness(options);
     const longest = chooseShape(question.traffic.isWriting, Number.POSITIVE_INFINITY);
-    const startSeconds = estimateLongestRoundSeconds(measured, options, longest);
+    const longestRoundSeconds = estimateLongestRoundSeconds(measured, options, longest);
     const { errorFraction } = measured;
     const choice = buildChoice(records, {
       workload,
       requirements,
       harness,
       errorFraction,
-      roundSeconds: startSeconds,
+      roundSeconds: longestRoundSeconds,
     });
     const curveOptions = { workload, dataBytes, bounds: bounds.slice(1) };
     const curve = await measureCurve(run, curveOptions).catch((error: Error) => {
@@ -216,11 +216,11 @@ export async function checkMemoryBounds(
     return measureHarness({ ...options, engines: [], dir, shape: chooseShape(false, 0) });
   });
   const harnessBytes = harness?.starts[0]?.rows.get(workload.name)?.costs?.peakAnonymousBytes ?? 0;
-  const isCacheShare = (cache ?? cacheBytes) === undefined;
+  const isCacheProportional = (cache ?? cacheBytes) === undefined;
   const engines = question.engines.filter(isLocal).length + profiles.length;
   try {
     for (const bound of bounds)
-      checkMemoryLimit({ ...bound, isCacheProportional: isCacheShare, harnessBytes, engines });
+      checkMemoryLimit({ ...bound, isCacheProportional, harnessBytes, engines });
   } catch (error) {
     if (scale === undefined || !(error instanceof UsageError)) throw error;
     const [requestedSize, scaledSize] = [scale.asked, scale.measured].map(({ dataBytes }) =>

@@ -5,7 +5,7 @@ import type { KeptStores } from "../../run/kept-stores.ts";
 import type { WarningSink } from "../../system/usage.ts";
 import type { ComparedEngine, ComparedWorkload, SideBySideOptions } from "./trials.ts";
 
-interface Question {
+interface ComparisonSettings {
   readonly engines: readonly ComparedEngine[];
   readonly run: Pick<SideBySideOptions, "durability" | "cacheBytes" | "load" | "seed">;
   readonly workload: ComparedWorkload;
@@ -15,7 +15,7 @@ interface Question {
 export async function assignKeptStores(
   context: WarningSink,
   stores: KeptStores | undefined,
-  { engines, run, workload }: Question,
+  { engines, run, workload }: ComparisonSettings,
 ): Promise<readonly ComparedEngine[]> {
   if (stores === undefined) return engines;
   const kept: ComparedEngine[] = [];

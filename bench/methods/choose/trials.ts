@@ -255,25 +255,25 @@ export class SideBySide {
   ): AsyncGenerator<Row, void, undefined> {
     const { record } = trial;
     const rows: Row[] = [];
-    let account: StoreActivity | undefined;
-    const onKept = (reported: StoreActivity) => {
-      account = reported;
+    let activity: StoreActivity | undefined;
+    const recordActivity = (reported: StoreActivity) => {
+      activity = reported;
     };
     try {
       for await (const measured of this.#execute(planned, {
         ...observer,
-        onStoreActivity: onKept,
+        onStoreActivity: recordActivity,
       })) {
         if (measured.invalid) throw new InvalidRowError(measured);
         const row = { ...stripPlanFields(measured), engine: record.engine.name };
         rows.push(row);
         yield row;
       }
-      const { inserted, deleted } = account!;
+      const { inserted, deleted } = activity!;
       record.changes = { inserted, deleted };
       // The folder size includes files that an engine does not count in its own statistics.
       const diskBytes = record.engine.server ? undefined : measureDiskUsage(planned.kept!.dir);
-      trial.sample = toSample(rows, account!, diskBytes);
+      trial.sample = toSample(rows, activity!, diskBytes);
     } catch (error) {
       if (!observer.signal.aborted) record.failure = (error as Error).message;
     }
@@ -373,15 +373,15 @@ function labelPhases(
 
 function toSample(
   rows: readonly Row[],
-  account: StoreActivity,
+  activity: StoreActivity,
   diskBytes: number | undefined,
 ): TrialSample {
   const complete = rows.map((row) => {
     const files = diskBytes !== undefined && {
-      reopenMs: account.openMs,
+      reopenMs: activity.openMs,
       stats: { ...row.stats, diskBytes },
     };
-    return [row.benchmark, { ...addDeferredWork(row, account), ...files }] as const;
+    return [row.benchmark, { ...addDeferredWork(row, activity), ...files }] as const;
   });
   return { rows: new Map(complete) };
 }

@@ -8,7 +8,7 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { type Cell, groupIntoCells } from "./cells.ts";
 import { ClaimError, parseClaim } from "./claim.ts";
 import { evaluateClaims, type GivenClaim } from "./evaluate-claims.ts";
-import { claimAgreement, deriveClaims, findAgreement } from "./repeated.ts";
+import { createAgreementClaims, deriveClaims, findAgreement } from "./repeated.ts";
 
 /** Checks whether the rows of a rerun reproduce the findings of the original result. */
 export function evaluateReproduction(
@@ -21,7 +21,7 @@ export function evaluateReproduction(
   const sourced = given.map((each) => ({ ...each, source }));
   const values = evaluateValidClaims(sourced, cells, (claim) => findClaimError(claim, cells));
   const agreement = findAgreement(original, rerunRows, omitted);
-  return { claims: [...values, ...claimAgreement(agreement, source)], agreement };
+  return { claims: [...values, ...createAgreementClaims(agreement, source)], agreement };
 }
 
 const RESULT_SOURCE_PREFIX = "the result of ";

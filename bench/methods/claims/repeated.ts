@@ -201,7 +201,7 @@ function groupOmissions(omitted: readonly Omission[]): Agreement["notCompared"] 
  * Summarises all pairwise comparisons as one claim. The claim is marked as machine-dependent
  * (`holds: "here"`), so speeds never affect the exit code.
  */
-export function claimAgreement(agreement: Agreement, source: string): EvaluatedClaim[] {
+export function createAgreementClaims(agreement: Agreement, source: string): EvaluatedClaim[] {
   if (agreement.outcome === undefined) return [];
   const verdict = CLAIM_VERDICT_BY_OUTCOME[agreement.outcome];
   const fields = { claim: AGREEMENT_CLAIM, source, holds: "here", method: METHOD_VERSION } as const;

@@ -18,7 +18,7 @@ import type { PartSettings } from "../../spec/table.ts";
 
 const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
-interface Compared {
+interface ComparisonSetup {
   readonly suite: Suite;
   /** One entry per combination of store and settings. */
   readonly asked: readonly SuiteSettings[];
@@ -28,7 +28,7 @@ interface Compared {
 
 /** @param stores the stores that took part in the comparison */
 export function describeConfig(
-  { suite, asked, part }: Compared,
+  { suite, asked, part }: ComparisonSetup,
   stores: readonly ComparedStore[],
 ): Record<string, unknown> {
   const [settings] = asked as readonly [SuiteSettings];

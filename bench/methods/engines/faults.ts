@@ -22,7 +22,7 @@ import { parseChoice, parseList, UsageError, type WarningSink } from "../../syst
 import { ENGINES_FIELDS, type EnginesSpec, FAULTS, listEngines } from "./spec.ts";
 
 /** The default time budget of the entire suite. */
-const MAX_MS = 300_000;
+const DEFAULT_TIME_MS = 300_000;
 
 interface FaultPlan {
   /** The values of `--setting`, each as the user wrote it. */
@@ -63,7 +63,7 @@ export function planFaults(given: Spec): FaultPlan {
     faults,
     only,
     durability: checkDurability(durability[0]!),
-    seconds: (time[0] ?? MAX_MS) / 1000,
+    seconds: (time[0] ?? DEFAULT_TIME_MS) / 1000,
     seed,
   };
 }

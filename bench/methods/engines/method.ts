@@ -56,15 +56,15 @@ export async function prepareEngines(
   const leftOut = skipped.map(({ engine, reason }) => `skipping engine ${engine}: ${reason}`);
   for (const line of leftOut) session.warn(line);
   const rounds = planRounds(suite, contenders, part.repeat);
-  const engines = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
+  const engineRuns = asked.filter(({ engine }) => part.engine.some(({ name }) => name === engine));
   const recorded = ENGINES_FIELDS.record(spec, {
-    targets: engines.map(({ target }) => target),
+    targets: engineRuns.map(({ target }) => target),
     derived: deriveDefaults(part),
   });
   return {
     dataParent,
     spec: recorded,
-    engines,
+    engines: engineRuns,
     withCode: request.spec.withCode,
     plan: { runs: rounds.flat().flatMap(({ planned }) => planned), leftOut },
     journal: { spec: { ...recorded, inputs: identifyInputs(asked, programs) } },
@@ -103,7 +103,7 @@ export async function prepareEngines(
 async function openStores(request: SuiteRequest, options: EnginesOptions, session: Session) {
   const { spec, suite, clusters, common } = request;
   const { isDryRun, timer } = session;
-  if (options.keep !== undefined) checkCanBeKept(request);
+  if (options.keep !== undefined) checkKeepOption(request);
   const { clients, cores = [1] } = request.part.load[0]!;
   const generators = checkCores(cores, Math.max(...clients), "--clients");
   await session.allowMemoryLimits(
@@ -138,7 +138,7 @@ async function openStores(request: SuiteRequest, options: EnginesOptions, sessio
  * Throws UsageError if the first benchmark starts with an empty store, which leaves no loaded
  * records for `--keep` to save.
  */
-function checkCanBeKept({ suite, common: { benchmarks } }: SuiteRequest): void {
+function checkKeepOption({ suite, common: { benchmarks } }: SuiteRequest): void {
   if (suite !== dbBenchSuite || findDbBenchmark(benchmarks[0]!).store === "filled") return;
   const problem = `--keep reuses loaded records, but ${benchmarks[0]} starts with an empty store`;
   throw new UsageError(

@@ -35,7 +35,7 @@ export async function connectServedStores(
   await store.close();
   session.warn(describeWriteLocation(redactPasswords(address), "run-..."));
   const { name, supports, cluster } = module;
-  const findMissingCapability: ExternalStore["findUnsupportedReason"] = ({ durability }) =>
+  const checkDurability: ExternalStore["findUnsupportedReason"] = ({ durability }) =>
     describeDurabilityMismatch(supports, durability);
   return [
     {
@@ -43,7 +43,7 @@ export async function connectServedStores(
       isServed: true,
       cluster: cluster!,
       execute: createSuiteExecutor(module, options),
-      findUnsupportedReason: findMissingCapability,
+      findUnsupportedReason: checkDurability,
     },
   ];
 }

@@ -74,12 +74,12 @@ export async function prepareExperiment(
   if (out !== undefined && !isDryRun) await removeDeadRuns(session, out);
   const usesOutputFolder = dir === undefined && out !== undefined;
   const dataParent = checkDataFolder(session, usesOutputFolder ? "--out" : "--dir", dir ?? out);
-  const { plan, named, absent, repeats } = await planExperiment(
-    experiment,
-    options,
-    session,
-    dataParent,
-  );
+  const {
+    plan,
+    named: namedRuns,
+    absent,
+    repeats: repeatsAdvice,
+  } = await planExperiment(experiment, options, session, dataParent);
   const { seed, title = options.title } = experiment;
   const { execute, source } = await openExecutor(plan, { ...options, dataParent, seed }, session);
   return {
@@ -95,7 +95,7 @@ export async function prepareExperiment(
       const cores = remaining.map((run) => run.cores ?? 1);
       // Agents use their own cores, so the local core count does not limit them.
       if (!isDryRun && source.agents === undefined) warnIfTooFewCores(session, cores);
-      const claims = repeats === undefined ? [] : [`claims: ${repeats}`];
+      const claims = repeatsAdvice === undefined ? [] : [`claims: ${repeatsAdvice}`];
       return {
         estimatedMs,
         // A rate search takes an unknown number of attempts.
@@ -115,7 +115,7 @@ export async function prepareExperiment(
         seed,
         config: describeConfig(experiment, plan),
         skipped: absent,
-        claims: evaluateExperimentClaims(experiment, named, outcome.rows, { absent, earlier }),
+        claims: evaluateExperimentClaims(experiment, namedRuns, outcome.rows, { absent, earlier }),
         details: { runs, isAllAbsent: absent.length > 0 && plan.runs.length === 0 },
       };
     },
@@ -140,9 +140,11 @@ async function planExperiment(
   );
   for (const { engine, reason } of absent) warn(`skipping engine ${engine}: ${reason}`);
   const plan = await withFileContext(file, () => planRuns(experiment, capabilities, dataParent));
-  const named = nameEngines(plan.runs, names);
-  const repeats = await withFileContext(file, () => checkClaims(experiment, named, absent));
-  for (const warning of listClaimWarnings(experiment, named)) warn(warning);
+  const namedRuns = nameEngines(plan.runs, names);
+  const repeatsAdvice = await withFileContext(file, () =>
+    checkClaims(experiment, namedRuns, absent),
+  );
+  for (const warning of listClaimWarnings(experiment, namedRuns)) warn(warning);
   for (const { cluster } of plan.runs) checkLatency(file, cluster?.latency);
   for (const { store } of plan.runs) {
     if (store === undefined) continue;
@@ -156,7 +158,7 @@ async function planExperiment(
       `--keep applies only to target engine, which ${experimentName} does not use; remove --keep`,
     );
   }
-  return { plan, named, absent, repeats };
+  return { plan, named: namedRuns, absent, repeats: repeatsAdvice };
 }
 
 /** Acquires the resources for the runs, except in a dry run. */

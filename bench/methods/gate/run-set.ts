@@ -233,11 +233,16 @@ function readGroup(subject: string, metrics: readonly Metric[], group: Group): M
     const usable = rows.filter((row) => findExclusion(row, metric) === undefined);
     const values = usable.flatMap((row) => metric.read(row) ?? []).filter(Number.isFinite);
     const [problem] = rowsWithSpeed.flatMap((row) => findExclusion(row, metric)?.reason ?? []);
-    return { ...shared, ...nameRuns(subject, metric), values, ...(problem && { problem }) };
+    return {
+      ...shared,
+      ...createMetricLabels(subject, metric),
+      values,
+      ...(problem && { problem }),
+    };
   });
 }
 
-function nameRuns(subject: string, { name, unit }: Metric) {
+function createMetricLabels(subject: string, { name, unit }: Metric) {
   return { name: `${subject} ${name}`, of: subject, metricName: name, unit };
 }
 
@@ -379,7 +384,14 @@ export function parseBaseline(value: unknown, file: string): RunSet {
     return listMetrics(isOpenLoop, [...stored.keys()]).flatMap((metric): MetricRuns[] => {
       const values = stored.get(metric.name);
       if (values === undefined) return [];
-      return [{ ...nameRuns(of, metric), conditions, values, ...combineFailureCounting([failed]) }];
+      return [
+        {
+          ...createMetricLabels(of, metric),
+          conditions,
+          values,
+          ...combineFailureCounting([failed]),
+        },
+      ];
     });
   });
   return {

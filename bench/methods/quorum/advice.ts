@@ -93,9 +93,9 @@ function computeGuarantees(
 ): Pick<QuorumRow, "r" | "w"> & Partial<QuorumRow> {
   const { n, conflicts, sloppy = false } = cluster!;
   // A running cluster reports its replicas; without data centres they are all in a single one.
-  const isGivenByRun = target !== "remote" && cluster!.replicas === undefined;
+  const usesPlannedReplicas = target !== "remote" && cluster!.replicas === undefined;
   const replicas =
-    cluster!.replicas ?? (isGivenByRun ? planned!.replicas : { [DEFAULT_CENTRE]: n });
+    cluster!.replicas ?? (usesPlannedReplicas ? planned!.replicas : { [DEFAULT_CENTRE]: n });
   // A linearizable keyspace needs a majority for each key.
   const isLinearizable = conflicts === "linearizable";
   const { read, write } = isLinearizable ? MAJORITY_LEVELS : planned!;

@@ -50,6 +50,6 @@ export function hasRequirements({ requirements }: Question): boolean {
  * Returns a label such as `clients 16, valueBytes 100`, or an empty string if there is only one
  * question. The label is part of the journal keys.
  */
-export function nameQuestion({ factors }: Question): string {
+export function formatQuestionLabel({ factors }: Question): string {
   return formatFactors(factors);
 }

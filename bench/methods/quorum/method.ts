@@ -20,7 +20,7 @@ import type { Spec } from "../../spec/fields.ts";
 import { checkDataFolder } from "../../system/folders.ts";
 import { UsageError } from "../../system/usage.ts";
 import { createDocument } from "./document.ts";
-import { collectFindings, type Findings, nameQuestion } from "./findings.ts";
+import { collectFindings, type Findings, formatQuestionLabel } from "./findings.ts";
 import { describePlan, type PlannedQuestion, planQuestion } from "./plan.ts";
 import { parseQuestions } from "./questions.ts";
 import { summarizeAnswers } from "./result.ts";
@@ -54,9 +54,9 @@ export async function prepareQuorum(
 ): Promise<Benchmark<QuorumDetails>> {
   const values = completeSpec(spec);
   const questions = parseQuestions(values);
-  const engines = questions.map(({ run }) => run);
-  const { seed, target, cold } = engines[0]!;
-  await session.allowMemoryLimits(engines);
+  const representativeRuns = questions.map(({ run }) => run);
+  const { seed, target, cold } = representativeRuns[0]!;
+  await session.allowMemoryLimits(representativeRuns);
   await checkEngine(values);
   if (!session.isDryRun) checkResumableFolder(session.out);
   const isVirtual = target === "sim";
@@ -72,7 +72,7 @@ export async function prepareQuorum(
   return {
     dataParent,
     spec: recorded,
-    engines,
+    engines: representativeRuns,
     withCode: values.withCode,
     plan: {
       runs: planned.flatMap(({ runs }) => runs).map((run, index) => ({ ...run, index })),
@@ -85,7 +85,8 @@ export async function prepareQuorum(
       const answers: Findings[] = [];
       let failure: unknown;
       for (const plannedQuestion of planned) {
-        if (planned.length > 1) session.warn(`measuring ${nameQuestion(plannedQuestion.question)}`);
+        if (planned.length > 1)
+          session.warn(`measuring ${formatQuestionLabel(plannedQuestion.question)}`);
         const findings = await answerQuestion(plannedQuestion, scheduler, session, dataParent);
         answers.push(findings);
         onAnswer?.(findings);
@@ -114,7 +115,7 @@ async function answerQuestion(
   dataParent: string,
 ): Promise<Findings> {
   for (const reason of leftOut) session.warn(`skipped: ${reason}`);
-  const options = { dataParent, scope: nameQuestion(question) };
+  const options = { dataParent, scope: formatQuestionLabel(question) };
   const sweep = (runs: readonly PlannedRun[]) => measureSweep(runs, scheduler, session, options);
   const survey = new QuorumSurvey({ ...question, sweep, signal: session.signal });
   await surveyQuestion(survey, question);

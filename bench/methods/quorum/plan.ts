@@ -5,7 +5,7 @@ import { formatRoughly } from "../../../reports/text/format.ts";
 import type { PlannedRun } from "../../plan/planned-run.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
-import { nameQuestion } from "./findings.ts";
+import { formatQuestionLabel } from "./findings.ts";
 import type { Quorum } from "./pairs.ts";
 import type { Question } from "./questions.ts";
 import { planSurvey, type SurveyPlan } from "./survey.ts";
@@ -28,7 +28,7 @@ export async function describePlan(
 ): Promise<PlanDescription> {
   const total = planned.reduce((sum, { runs }) => sum + runs.length, 0);
   const remaining = planned.flatMap(({ question, runs }) => {
-    return runs.filter((run) => !scheduler.isDone(identifyRun(run, nameQuestion(question))));
+    return runs.filter((run) => !scheduler.isDone(identifyRun(run, formatQuestionLabel(question))));
   });
   const done = total - remaining.length;
   const estimatedMs = await scheduler.estimateMs(remaining);
@@ -52,12 +52,12 @@ export async function describePlan(
   };
 }
 
-function listSettings({ question, quorums, leftOut }: PlannedQuestion): string[] {
-  const name = nameQuestion(question);
+function listSettings({ question, quorums, leftOut: skipReasons }: PlannedQuestion): string[] {
+  const name = formatQuestionLabel(question);
   return [
     ...(name === "" ? [] : [`${name}:`]),
     ...quorums.map((quorum) => `  ${formatQuorum(quorum)}`),
-    ...leftOut.map((reason) => `  skipped: ${reason}`),
+    ...skipReasons.map((reason) => `  skipped: ${reason}`),
   ];
 }
 

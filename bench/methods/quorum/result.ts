@@ -6,7 +6,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { ResultInputs } from "../../measure/result.ts";
 import { mergeConfigs } from "../../run/config.ts";
 import { toClusterFactors } from "../../stores/measured-cluster.ts";
-import { type Findings, nameQuestion } from "./findings.ts";
+import { type Findings, formatQuestionLabel } from "./findings.ts";
 import type { QuorumValues } from "./spec.ts";
 
 /** @param values the values of the complete spec, before its lists are expanded */
@@ -46,7 +46,7 @@ function labelRows({ question: { factors }, survey }: Findings): Row[] {
 
 function combineAnswers(answers: readonly Findings[]): ResultInputs["answer"] {
   const texts = answers.flatMap(({ question, answer }) => {
-    return answer === undefined ? [] : [`${nameQuestion(question)}: ${answer.text}`];
+    return answer === undefined ? [] : [`${formatQuestionLabel(question)}: ${answer.text}`];
   });
   if (texts.length === 0) return undefined;
   const names = Object.keys(answers[0]!.question.factors).join(" and ");

@@ -160,11 +160,11 @@ function listFindings({ module, run, workload }: OpenedRun, rows: readonly Row[]
   }
   // The first notes of a row are fixed descriptions of the store and the workload, so they are
   // skipped.
-  const planned = [module, run].flatMap(({ notes = [] }) => notes);
+  const fixedNotes = [module, run].flatMap(({ notes = [] }) => notes);
   for (const { loop, notes, factors = {} } of rows) {
     const label = ["invalid", formatFactors(factors)].filter((text) => text !== "").join(", ");
     if (loop.kind === "open" && loop.invalid) findings.push(`${label}: ${loop.invalidReason}`);
-    for (const note of notes.slice(planned.length)) findings.push(`${module.name}: ${note}`);
+    for (const note of notes.slice(fixedNotes.length)) findings.push(`${module.name}: ${note}`);
   }
   return findings;
 }

@@ -40,18 +40,22 @@ export class Noise {
    * Returns the interval of the difference between two settings, or undefined if they have fewer
    * than two repeats in common.
    */
-  estimateDifference(left: Runs, right: Runs, error: number): Interval | undefined {
+  estimateDifference(left: Runs, right: Runs, errorRate: number): Interval | undefined {
     const common = [...left.keys()].filter((run) => right.has(run));
     if (common.length < 2) return undefined;
     const differences = common.map((run) => left.get(run)! - right.get(run)!);
     // Both sides vary, so a difference has twice the variance of a run.
-    return computeInterval(differences, { pooled: this.#paired, runs: 2, error });
+    return computeInterval(differences, { pooled: this.#paired, runs: 2, error: errorRate });
   }
 
   /** Returns the interval of one setting's mean, or undefined for a single run. */
-  estimateMean(runs: Runs, error: number): Interval | undefined {
+  estimateMean(runs: Runs, errorRate: number): Interval | undefined {
     if (runs.size < 2) return undefined;
-    return computeInterval([...runs.values()], { pooled: this.#unpaired, runs: 1, error });
+    return computeInterval([...runs.values()], {
+      pooled: this.#unpaired,
+      runs: 1,
+      error: errorRate,
+    });
   }
 }
 
@@ -71,16 +75,16 @@ interface IntervalOptions {
 
 function computeInterval(
   values: readonly number[],
-  { pooled, runs, error }: IntervalOptions,
+  { pooled, runs, error: errorRate }: IntervalOptions,
 ): Interval | undefined {
   if (pooled.degreesOfFreedom === 0) return undefined;
   const middle = mean(values);
   const ownDegrees = values.length - 1;
-  const own = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
-  const others = (POOLED_RUNS * runs * pooled.squares) / pooled.degreesOfFreedom;
-  const variance = (own + others) / (ownDegrees + POOLED_RUNS);
+  const ownSquares = values.reduce((sum, value) => sum + (value - middle) ** 2, 0);
+  const pooledSquares = (POOLED_RUNS * runs * pooled.squares) / pooled.degreesOfFreedom;
+  const variance = (ownSquares + pooledSquares) / (ownDegrees + POOLED_RUNS);
   const degreesOfFreedom = Math.min(pooled.degreesOfFreedom, ownDegrees + POOLED_RUNS);
-  const halfWidth = quantileOfT(error, degreesOfFreedom) * Math.sqrt(variance / values.length);
+  const halfWidth = quantileOfT(errorRate, degreesOfFreedom) * Math.sqrt(variance / values.length);
   return [middle - halfWidth, middle + halfWidth];
 }
 

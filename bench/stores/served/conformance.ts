@@ -69,16 +69,16 @@ async function expectRejection(what: string, code: string, work: Promise<unknown
 async function withEmptySpace(
   { connect }: StoreCaseContext,
   use: Partial<StoreUse>,
-  work: (store: ServedStore, entry: ClaimSpaceOptions) => Promise<void>,
+  work: (store: ServedStore, claimOptions: ClaimSpaceOptions) => Promise<void>,
 ): Promise<void> {
   const options = { space: SPACE, scans: false, ...use };
-  const entry = { ...options, endpoint: "the store", isNew: true };
+  const claimOptions = { ...options, endpoint: "the store", isNew: true };
   const store = await connect(options);
   try {
     // An earlier test may have been killed.
-    await clearSpace(store, entry);
+    await clearSpace(store, claimOptions);
     try {
-      await work(store, entry);
+      await work(store, claimOptions);
     } finally {
       await store.clear();
     }
@@ -92,8 +92,8 @@ function withClaimedSpace(
   use: Partial<StoreUse>,
   work: (clients: readonly StoreClient[]) => Promise<void>,
 ): Promise<void> {
-  return withEmptySpace(context, use, async (store, entry) => {
-    await claimSpace(store, entry);
+  return withEmptySpace(context, use, async (store, claimOptions) => {
+    await claimSpace(store, claimOptions);
     await work(store.clients);
   });
 }
@@ -245,7 +245,7 @@ export const STORE_CASES: readonly StoreCase[] = [
       "a space is marked as owned by ringbench, cannot be read " +
       "while empty, and is cleared entirely",
     run: (context) =>
-      withEmptySpace(context, {}, async (store, entry) => {
+      withEmptySpace(context, {}, async (store, claimOptions) => {
         const expectOwner = async (what: string, wanted: string) => {
           expectSame(`owner() ${what}`, await store.owner(), wanted);
         };
@@ -253,12 +253,12 @@ export const STORE_CASES: readonly StoreCase[] = [
         await expectRejection(
           "the error for reading an empty space",
           "STORE_EMPTY",
-          claimSpace(store, { ...entry, isNew: false }),
+          claimSpace(store, { ...claimOptions, isNew: false }),
         );
-        await claimSpace(store, entry);
+        await claimSpace(store, claimOptions);
         await store.clients[0]!.put(text("a"), text("b"));
         await expectOwner("after claim()", "ringbench");
-        await claimSpace(store, { ...entry, isNew: false });
+        await claimSpace(store, { ...claimOptions, isNew: false });
         await store.clear();
         await expectOwner("after clear()", "nobody");
         await store.claim();

@@ -60,14 +60,14 @@ interface LocalCassandraOptions extends LocalOptions {
 export async function startLocalCassandra(
   dir: string,
   { nodes, durability, downloads = false, ...options }: LocalCassandraOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
-  const archives = await findCassandraJars(downloads, world.warn);
+  const archives = await findCassandraJars(downloads, linkDeps.warn);
   const heapMiB = computeHeapMiB(nodes);
   const names = Array.from({ length: nodes }, (_, i) => `cassandra-${i + 1}`);
   const log = COMMIT_LOG_SETTINGS[durability === "memory" ? "memory" : "group"];
   const groupOptions = { ...options, names, hasPeerPorts: true, advertisesOneAddress: true };
-  return startServers(dir, groupOptions, world, (deps) => {
+  return startServers(dir, groupOptions, linkDeps, (deps) => {
     return new LocalCassandra(deps, { archives, heapMiB, log });
   });
 }

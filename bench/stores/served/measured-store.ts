@@ -57,13 +57,13 @@ export function createServedModule(
     cluster: { nodes, n, reads: use.read, writes: use.write, conflicts: "lww" },
     open: async () => {
       // Tracks whether the store has acknowledged any write.
-      const taken = { hasAny: isLoaded };
+      const acknowledged = { hasAny: isLoaded };
       const close = () => store.close();
       return createExternalMeasuredStore({
         supports,
         clients: () => clients,
         oracle,
-        acknowledged: taken,
+        acknowledged,
         close,
       });
     },

@@ -251,8 +251,8 @@ function createSpace(
   return {
     owner: () =>
       withStoreErrors(async () => {
-        const mark = await readPrimary(cluster, names.marker);
-        if (mark !== null) return getMarkerOwner(mark);
+        const markerValue = await readPrimary(cluster, names.marker);
+        if (markerValue !== null) return getMarkerOwner(markerValue);
         for await (const keys of scanAllKeys()) if (keys.length > 0) return "somebody else";
         return "nobody";
       }),

@@ -122,8 +122,8 @@ export interface SpaceNames {
   readonly index: string;
 }
 
-export function getMarkerOwner(mark: unknown): SpaceOwner {
-  return String(mark) === REDIS_MARKER_VALUE ? "ringbench" : "somebody else";
+export function getMarkerOwner(markerValue: unknown): SpaceOwner {
+  return String(markerValue) === REDIS_MARKER_VALUE ? "ringbench" : "somebody else";
 }
 
 export function createSpaceNames(space: string): SpaceNames {

@@ -111,8 +111,8 @@ function createSpace(
   return {
     owner: () =>
       withStoreErrors(async () => {
-        const mark = await client.get(marker);
-        if (mark !== null) return getMarkerOwner(mark);
+        const markerValue = await client.get(marker);
+        if (markerValue !== null) return getMarkerOwner(markerValue);
         if ((await client.exists(index)) === 1) return "somebody else";
         for await (const keys of scanRecordKeys(client, names)) {
           if (keys.length > 0) return "somebody else";

@@ -54,7 +54,7 @@ export function checkResponseMetadata(
       ? checksValues && checkReturnedValues(run, response, shape)
       : problems[0];
     if (problem === undefined || problem === false) continue;
-    const events = [response.call + 1, response.recordCompletion + 1];
+    const events = [response.call + 1, response.completion + 1];
     violations.push({
       message: `the ${f} at history line ${response.call + 1} ${problem}`,
       key,
@@ -167,10 +167,10 @@ function checkQuorumSize(
 /** Checks A3. */
 function checkReturnedValues(
   { history }: RunRecord,
-  { attempts, call, recordCompletion }: SessionResponse,
+  { attempts, call, completion }: SessionResponse,
   { keyspace, timeoutMs }: SimulatedCluster,
 ): string | undefined {
-  const { siblings, value, time } = history[recordCompletion]!;
+  const { siblings, value, time } = history[completion]!;
   if (siblings === undefined || typeof value !== "string") return undefined;
   const tookMs = (time - history[call]!.time) / 1e6;
   if (attempts > 1 || tookMs > RETRY_AFTER_FRACTION * timeoutMs) return undefined;

@@ -30,7 +30,7 @@ export interface SessionResponse {
   readonly operation: PlannedOperation;
   /** The zero-based history indexes of the invocation (`call`) and of its completion. */
   readonly call: number;
-  readonly recordCompletion: number;
+  readonly completion: number;
   readonly answeredBy: AnsweredBy;
   readonly coordinator: NodeId;
   readonly attempts: number;
@@ -326,7 +326,7 @@ export class ClientSession {
     responses?.push({
       operation,
       call,
-      recordCompletion: end,
+      completion: end,
       answeredBy,
       coordinator,
       attempts,

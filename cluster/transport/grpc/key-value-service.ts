@@ -272,13 +272,13 @@ export class KeyValueService {
     timeoutMs: number,
   ): Promise<WriteResponse> {
     const fields = this.#createCommonFields(keyspace, timeoutMs);
-    const { answeredBy } = await this.#write((id, order) => ({
+    const { answeredBy } = await this.#write((id, retryInfo) => ({
       ...fields,
       kind: Kind.put,
       key: toPlainBytes(key),
       value,
       id,
-      ...order,
+      ...retryInfo,
       wantsValues: false,
       context: context.length === 0 ? undefined : toPlainBytes(context),
       consistency: toConsistency(consistency),
@@ -291,12 +291,12 @@ export class KeyValueService {
     timeoutMs: number,
   ): Promise<CompareAndSetResponse> {
     const fields = this.#createCommonFields(keyspace, timeoutMs);
-    const { isSwapped, values, answeredBy } = await this.#write((id, order) => ({
+    const { isSwapped, values, answeredBy } = await this.#write((id, retryInfo) => ({
       ...fields,
       kind: Kind.compareAndSet,
       key: toPlainBytes(key),
       id,
-      ...order,
+      ...retryInfo,
       expected: expected && toPlainBytes(expected),
       value: value && toPlainBytes(value),
     }));
@@ -324,7 +324,7 @@ export class KeyValueService {
 
   /** Sends a write under a new id, which counts as in flight until the write ends. */
   async #write(
-    createMessage: (id: RequestId, order: RetryInfo) => ClientMessage,
+    createMessage: (id: RequestId, retryInfo: RetryInfo) => ClientMessage,
   ): Promise<AnswerMessage> {
     const number = this.#nextWriteNumber++;
     this.#openWrites.add(number);
@@ -332,8 +332,8 @@ export class KeyValueService {
     try {
       // `openFrom` is the lowest write number in flight. `aloneMs` is how long this attempt is
       // certain to be the only one: a retry is sent only after the attempt was rejected.
-      const order = { openFrom, aloneMs: TIMEOUT_MS_MAX };
-      return await this.#request(createMessage({ client: this.#client, number }, order));
+      const retryInfo = { openFrom, aloneMs: TIMEOUT_MS_MAX };
+      return await this.#request(createMessage({ client: this.#client, number }, retryInfo));
     } finally {
       this.#openWrites.delete(number);
     }

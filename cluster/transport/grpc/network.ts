@@ -111,7 +111,7 @@ export class GrpcNetwork implements NodeNetwork {
   }
 
   /** Adds addresses of nodes that are not connected yet. */
-  applyFields(addresses: readonly NodeAddress[]): void {
+  addAddresses(addresses: readonly NodeAddress[]): void {
     this.#handleFields({ addresses });
   }
 

@@ -52,26 +52,26 @@ function compareEntries(
   const problem = b.metrics[metric]![1] ?? a.metrics[metric]![1];
   if (problem !== undefined) return [ABSENT, problem];
   const readRuns = (entry: ComparedEntry) => toSamples(entry.metrics[metric]!);
-  const unranked = a.set === b.set ? spec.unranked[a.set]! : "";
+  const unrankedReason = a.set === b.set ? spec.unranked[a.set]! : "";
   if (Math.min(readRuns(a).size, readRuns(b).size) < spec.runsMin) {
     // Too few runs cannot be paired by repeat, so this is the ratio of the values that are shown.
     const ratio = findMedian(readRuns(a)) / findMedian(readRuns(b));
     return [formatDigits(ratio), `a verdict needs ${spec.runsMin} runs of each entry`];
   }
-  if (unranked !== "") return [ABSENT, unranked];
+  if (unrankedReason !== "") return [ABSENT, unrankedReason];
   const options = { better: spec.metrics[metric]!.better };
   let comparison: Comparison;
   if (a.set === b.set) {
     // The 5 % significance level is divided among all pairs of stores in the set (the same
     // benchmark and conditions), as it is for the set's verdict elsewhere on the page.
-    const rivals = spec.entries.filter(({ set, isRun, metrics }) => {
+    const rankedEntries = spec.entries.filter(({ set, isRun, metrics }) => {
       const [runs, unusable] = metrics[metric]!;
       return set === a.set && !isRun && runs.length > 0 && unusable === undefined;
     });
-    comparison = rank(new Map(rivals.map((entry) => [entry, readRuns(entry)])), options).compare(
-      a,
-      b,
-    );
+    comparison = rank(
+      new Map(rankedEntries.map((entry) => [entry, readRuns(entry)])),
+      options,
+    ).compare(a, b);
   } else comparison = compare(readRuns(a), readRuns(b), options);
   const ratio = `${formatDigits(comparison.ratio)} (${formatInterval(comparison)})`;
   return [ratio, describeVerdict(comparison)];

@@ -24,13 +24,15 @@ import { clusterUp, stopAllClusters } from "../../support/cluster.ts";
 import { findUnusedPort } from "../../support/free-port.ts";
 import { cli } from "../cli/run-cli.ts";
 
-const HERE = "127.0.0.1:0";
+const ANY_LOCAL_PORT = "127.0.0.1:0";
 let dir: string;
 let node: string;
 const agents: Agent[] = [];
 
-const start = async (more: Partial<Parameters<typeof Agent.start>[0]> = {}): Promise<Agent> => {
-  const agent = await Agent.start({ listen: HERE, credentials: {}, ...more });
+const startAgent = async (
+  overrides: Partial<Parameters<typeof Agent.start>[0]> = {},
+): Promise<Agent> => {
+  const agent = await Agent.start({ listen: ANY_LOCAL_PORT, credentials: {}, ...overrides });
   agents.push(agent);
   return agent;
 };
@@ -51,12 +53,12 @@ test("two agents share the load of an experiment, and run every operation once",
   const workload = "{name: workloadd, records: 500, operations: 3001, warmup: 100, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 5}"].join("\n"));
-  const [a, b] = [await start(), await start()];
+  const [a, b] = [await startAgent(), await startAgent()];
   const addresses = [a.address, b.address];
   const out = ["--out", path.join(dir, "out"), "--json"];
-  const ran = await cli("run", file, "--agents", addresses.join(","), ...out);
-  expect(ran).toMatchObject({ exit: Exit.ok });
-  const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  const outcome = await cli("run", file, "--agents", addresses.join(","), ...out);
+  expect(outcome).toMatchObject({ exit: Exit.ok });
+  const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
   expect(row).toMatchObject({ operations: 3001, errors: 0, cores: 2, partial: false });
   expect(row!.generators!.map(({ agent }) => agent)).toEqual(addresses);
   const counted = row!.perOperation.map((each) => decodeBase64(each.serviceHistogram!).totalCount);
@@ -64,29 +66,29 @@ test("two agents share the load of an experiment, and run every operation once",
 });
 
 test("agents and cores can read the records of a run that counted stale reads", async () => {
-  const { address } = await start();
+  const { address } = await startAgent();
   const mix = "{readproportion: 0.4, updateproportion: 0.4, insertproportion: 0.2}";
   const sizes = "records: 50, operations: 1000, warmup: 0, value: 100";
   const workload = `{name: workloada, ${sizes}, properties: ${mix}}`;
-  const run = (name: string, load: string, ...words: string[]) => {
+  const run = (name: string, load: string, ...args: string[]) => {
     const file = path.join(dir, `${name}.yaml`);
     const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
     fs.writeFileSync(file, [...settings, `load: ${load}`].join("\n"));
-    return cli("run", file, "--out", path.join(dir, name), "--json", ...words);
+    return cli("run", file, "--out", path.join(dir, name), "--json", ...args);
   };
   expect(await run("counted", "{clients: 4}")).toMatchObject({ exit: Exit.ok });
   const runs = [
     await run("agent", "{clients: 4}", "--agents", address),
     await run("cores", "{clients: 4, cores: 2}"),
   ];
-  for (const ran of runs) {
-    expect(ran).toMatchObject({ exit: Exit.ok });
-    const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  for (const outcome of runs) {
+    expect(outcome).toMatchObject({ exit: Exit.ok });
+    const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
     expect(row).toMatchObject({ operations: 1000, errors: 0 });
   }
 });
 
-const PARTS = {
+const RUN_OPTIONS = {
   clients: 4,
   warmupOperations: 0,
   latency: true,
@@ -97,7 +99,7 @@ const PARTS = {
   timer: systemTimer,
 } as const;
 
-function loadOf(options: { readonly seconds: number; readonly signal: AbortSignal }) {
+function createLoad(options: { readonly seconds: number; readonly signal: AbortSignal }) {
   const { seconds, signal } = options;
   const sizes = { records: 100, operations: 0, valueBytes: 100, seed: 1, clients: 4 };
   const shared: SharedWorkload = { name: "workloadc", options: sizes };
@@ -114,18 +116,27 @@ function loadOf(options: { readonly seconds: number; readonly signal: AbortSigna
     repair: "off",
   };
   // Each agent connects to the cluster and creates the workload itself.
-  const elsewhere = { engine: undefined, workload: undefined } as never;
+  const placeholders = { engine: undefined, workload: undefined } as never;
   return {
-    options: { ...(elsewhere as object), ...PARTS, operations: 0, maxSeconds: seconds, signal },
+    options: {
+      ...(placeholders as object),
+      ...RUN_OPTIONS,
+      operations: 0,
+      maxSeconds: seconds,
+      signal,
+    },
     shared,
     destination: { addresses: [node], cluster },
   } as const;
 }
 
 test("a run and its faults begin only when all agents are ready", async () => {
-  const both = await Agents.connect([(await start()).address, (await start()).address]);
+  const agentPool = await Agents.connect([
+    (await startAgent()).address,
+    (await startAgent()).address,
+  ]);
   const end = new AbortController();
-  const { options, shared, destination } = loadOf({ seconds: 60, signal: end.signal });
+  const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
   const seen: string[] = [];
   const watched = {
     ...options,
@@ -135,50 +146,50 @@ test("a run and its faults begin only when all agents are ready", async () => {
       end.abort();
     },
   };
-  const nowhere = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
-  await expect(both.run(watched as never, shared, nowhere)).rejects.toThrow();
+  const unreachable = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
+  await expect(agentPool.run(watched as never, shared, unreachable)).rejects.toThrow();
   expect(seen).toEqual([]);
-  await both.run(watched as never, shared, destination);
-  both.close();
+  await agentPool.run(watched as never, shared, destination);
+  agentPool.close();
   expect(seen.slice(0, 2)).toEqual(["begin", "progress"]);
   expect(seen.filter((each) => each === "begin")).toHaveLength(1);
 });
 
 test("an agent that is lost during a run is named, and makes the run partial", async () => {
-  const [stays, goes] = [await start(), await start()];
-  const both = await Agents.connect([stays.address, goes.address]);
+  const [surviving, lost] = [await startAgent(), await startAgent()];
+  const agentPool = await Agents.connect([surviving.address, lost.address]);
   const end = new AbortController();
-  const { options, shared, destination } = loadOf({ seconds: 60, signal: end.signal });
-  let isGone = false;
-  const onProgress = ({ more = "" }: Progress) => {
-    if (!isGone) goes.close();
-    isGone = true;
-    if (more.includes(`lost agents: ${goes.address}`)) end.abort();
+  const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
+  let isClosed = false;
+  const onProgress = ({ more: overrides = "" }: Progress) => {
+    if (!isClosed) lost.close();
+    isClosed = true;
+    if (overrides.includes(`lost agents: ${lost.address}`)) end.abort();
   };
-  const measured = await both.run({ ...options, onProgress } as never, shared, destination);
-  both.close();
+  const measured = await agentPool.run({ ...options, onProgress } as never, shared, destination);
+  agentPool.close();
   expect(measured.partial).toBe(true);
-  expect(measured.generators!.map(({ agent }) => agent)).toEqual([stays.address]);
-  expect(measured.lostAgents).toEqual([goes.address]);
-  expect(measured.notes.join()).toContain(`agent ${goes.address}`);
+  expect(measured.generators!.map(({ agent }) => agent)).toEqual([surviving.address]);
+  expect(measured.lostAgents).toEqual([lost.address]);
+  expect(measured.notes.join()).toContain(`agent ${lost.address}`);
   expect(measured.notes.join()).toContain("excluded from the results");
 });
 
 test("rejects other versions, busy agents, used ports and public use without TLS", async () => {
-  const old = await start({ version: "0.0.1" });
+  const old = await startAgent({ version: "0.0.1" });
   await expect(Agents.connect([old.address])).rejects.toThrow("runs ringbench 0.0.1");
-  const one = await start();
-  const taken = await Agents.connect([one.address]);
+  const one = await startAgent();
+  const firstRunner = await Agents.connect([one.address]);
   await expect(Agents.connect([one.address])).rejects.toThrow("another runner");
-  taken.close();
-  await expect(start({ listen: one.address })).rejects.toThrow("cannot listen on");
-  await expect(start({ listen: "0.0.0.0:0" })).rejects.toThrow("--tls");
+  firstRunner.close();
+  await expect(startAgent({ listen: one.address })).rejects.toThrow("cannot listen on");
+  await expect(startAgent({ listen: "0.0.0.0:0" })).rejects.toThrow("--tls");
 });
 
 test("an agent refuses to open a file that a runner names", async () => {
-  const { address } = await start();
+  const { address } = await startAgent();
   const runner = await Agents.connect([address]);
-  const { options, destination } = loadOf({ seconds: 1, signal: new AbortController().signal });
+  const { options, destination } = createLoad({ seconds: 1, signal: new AbortController().signal });
   const sizes = { records: 1, operations: 0, valueBytes: 1, seed: 1, clients: 1 };
   const file = path.join(dir, "private.csv");
   fs.writeFileSync(file, "get,a,5\n");
@@ -190,45 +201,48 @@ test("an agent refuses to open a file that a runner names", async () => {
 });
 
 test("a fault command runs once, on the runner's machine, and agents reject it", async () => {
-  const said = path.join(dir, "marker");
+  const output = path.join(dir, "marker");
   const script = path.join(dir, "mark.mjs");
   fs.writeFileSync(
     script,
-    `import fs from "node:fs";\nfs.appendFileSync(${JSON.stringify(said)}, "x");`,
+    `import fs from "node:fs";\nfs.appendFileSync(${JSON.stringify(output)}, "x");`,
   );
   const file = path.join(dir, "faults.yaml");
   const command = `{kind: command, run: [${process.execPath}, ${script}], at: 1ms}`;
   const workload = "{name: workloada, records: 50, operations: 500, value: 100}";
   const settings = ["target: remote", `addresses: ["${node}"]`, `workload: ${workload}`];
   fs.writeFileSync(file, [...settings, "load: {clients: 4}", `faults: [${command}]`].join("\n"));
-  const agents = [await start(), await start()].map(({ address }) => address);
-  const words = ["--agents", agents.join(","), "--out", path.join(dir, "faults")];
-  const ran = await cli("run", file, ...words, "--allow-commands");
-  expect(ran).toMatchObject({ exit: Exit.ok });
-  expect(fs.readFileSync(said, "utf8")).toBe("x");
+  const agents = [await startAgent(), await startAgent()].map(({ address }) => address);
+  const args = ["--agents", agents.join(","), "--out", path.join(dir, "faults")];
+  const outcome = await cli("run", file, ...args, "--allow-commands");
+  expect(outcome).toMatchObject({ exit: Exit.ok });
+  expect(fs.readFileSync(output, "utf8")).toBe("x");
 
   const runner = await Agents.connect(agents.slice(0, 1));
-  const { options, shared, destination } = loadOf({
+  const { options, shared, destination } = createLoad({
     seconds: 1,
     signal: new AbortController().signal,
   });
   const faults = [{ kind: "command", atMs: 0, of: [], run: [process.execPath, script] }];
-  const hurtful = { ...destination, faults };
-  await expect(runner.run(options as never, shared, hurtful)).rejects.toThrow(
+  const withFaults = { ...destination, faults };
+  await expect(runner.run(options as never, shared, withFaults)).rejects.toThrow(
     "invalid load description",
   );
   runner.close();
-  expect(fs.readFileSync(said, "utf8")).toBe("x");
+  expect(fs.readFileSync(output, "utf8")).toBe("x");
 });
 
 test("with TLS, an agent serves only clients with a certificate from its CA", async () => {
   const certs = path.join(dir, "certs");
   await cli("certs", "node", "a1", "--hosts", "127.0.0.1", "--dir", certs);
   await cli("certs", "client", "bob", "--dir", certs);
-  const filesOf = (name: string) =>
+  const listTlsFiles = (name: string) =>
     ["ca.pem", `${name}.pem`, `${name}-key.pem`].map((file) => path.join(certs, file)).join(",");
-  const { address } = await start({ identity: readTlsIdentity(filesOf("a1")) });
+  const { address } = await startAgent({ identity: readTlsIdentity(listTlsFiles("a1")) });
   await expect(Agents.connect([address])).rejects.toThrow(address);
-  const runner = await Agents.connect([address], readClientCredentials({ tls: filesOf("bob") }));
+  const runner = await Agents.connect(
+    [address],
+    readClientCredentials({ tls: listTlsFiles("bob") }),
+  );
   runner.close();
 });

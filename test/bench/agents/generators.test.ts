@@ -38,9 +38,15 @@ test("a busy generator is the bottleneck if the store is fast or remote", () => 
     quick.record(100_000);
     slow.record(900_000);
   }
-  const isBottleneck = (part: Histogram, how: Partial<typeof BUSY>) => {
-    const one = { ...outcomeOf(part), latencies: encodeBase64(part), ...BUSY, ...how };
-    return mergeGenerators([one], { clients: 1, operations: 1000 }).generators![0]!.isBottleneck;
+  const isBottleneck = (part: Histogram, overrides: Partial<typeof BUSY>) => {
+    const generator = {
+      ...createOutcome(part),
+      latencies: encodeBase64(part),
+      ...BUSY,
+      ...overrides,
+    };
+    return mergeGenerators([generator], { clients: 1, operations: 1000 }).generators![0]!
+      .isBottleneck;
   };
   expect(isBottleneck(quick, {})).toBe(true);
   expect(isBottleneck(slow, {})).toBe(false);
@@ -50,27 +56,27 @@ test("a busy generator is the bottleneck if the store is fast or remote", () => 
 
 test("merged histograms equal those of a single recorder with the same samples", () => {
   const random = new Random(1);
-  const whole = new Histogram();
+  const single = new Histogram();
   const parts = [new Histogram(), new Histogram(), new Histogram()];
   for (let i = 0; i < 10_000; i++) {
     const ns = 100 + random.nextBelow(1_000_000);
-    whole.record(ns);
+    single.record(ns);
     parts[i % 3]!.record(ns);
   }
   const merged = mergeGenerators(
-    parts.map((part) => ({ ...outcomeOf(part), latencies: encodeBase64(part), ...BUSY })),
+    parts.map((part) => ({ ...createOutcome(part), latencies: encodeBase64(part), ...BUSY })),
     { clients: 3, operations: 10_000 },
   );
   expect(merged.operations).toBe(10_000);
-  expect(merged.latencyNs).toEqual(whole.summary());
+  expect(merged.latencyNs).toEqual(single.summary());
   const [read] = merged.perOperation;
   expect(read).toMatchObject({ count: 10_000, returns: { OK: 10_000 } });
-  expect(decodeBase64(read!.serviceHistogram!).summary()).toEqual(whole.summary());
-  expect(merged.intervals[0]).toMatchObject({ operations: 10_000, latencyNs: whole.summary() });
+  expect(decodeBase64(read!.serviceHistogram!).summary()).toEqual(single.summary());
+  expect(merged.intervals[0]).toMatchObject({ operations: 10_000, latencyNs: single.summary() });
   expect(merged.loop).toEqual({ kind: "closed", clients: 3 });
 });
 
-function outcomeOf(histogram: Histogram): { readonly outcome: Omit<RunOutcome, "latencies"> } {
+function createOutcome(histogram: Histogram): { readonly outcome: Omit<RunOutcome, "latencies"> } {
   const operations = histogram.totalCount;
   const serviceHistogram = encodeBase64(histogram);
   const read = { operation: "READ", count: operations, returns: { OK: operations } };
@@ -98,14 +104,14 @@ test.each([
   ["closed", false],
   ["open", true],
 ])("merged read-modify-write intervals equal those of one recorder, %s loop", (_, openLoop) => {
-  const recorderOf = (isPart: boolean) => {
+  const createRecorder = (isPart: boolean) => {
     return new Recorder({ latency: true, openLoop, startNs: 0, notFoundFails: true, isPart });
   };
-  const whole = recorderOf(false);
-  const parts = [recorderOf(true), recorderOf(true)];
+  const single = createRecorder(false);
+  const parts = [createRecorder(true), createRecorder(true)];
   for (let i = 1; i <= 200; i++) {
     const [dueNs, sentNs, readNs] = [1e6 * i, 1e6 * i + 300 * i, 1e6 * i + 700 * i];
-    for (const recorder of [whole, parts[i % 2]!]) {
+    for (const recorder of [single, parts[i % 2]!]) {
       recorder.record(OperationKind.read, Outcome.ok, dueNs, sentNs, readNs);
       recorder.recordStep(OperationKind.read, Outcome.ok, sentNs, readNs);
       recorder.recordStep(OperationKind.update, Outcome.ok, readNs, readNs + 50 * i);
@@ -122,7 +128,7 @@ test.each([
     })),
     { clients: 2, operations: 400 },
   );
-  const expected = whole.finish(1e9).intervals;
+  const expected = single.finish(1e9).intervals;
   expect(expected[0]!.latencyNs).toBeDefined();
   expect(merged.intervals).toEqual(expected);
 });
@@ -132,9 +138,9 @@ test("`engines --cores 1,2` runs every operation once, and draws a scaling chart
   const out = path.join(dir, "out");
   const sizes = ["--records", "3000", "--concurrency", "5", "--cores", "1,2", "--out", out];
   const benchmarks = ["--benchmarks", "fillrandom,readrandom", "--json"];
-  const ran = await cli("engines", "--engines", engines, ...benchmarks, ...sizes);
-  expect(ran.exit).toBe(0);
-  const { rows } = resultSchema.parse(JSON.parse(ran.out));
+  const run = await cli("engines", "--engines", engines, ...benchmarks, ...sizes);
+  expect(run.exit).toBe(0);
+  const { rows } = resultSchema.parse(JSON.parse(run.out));
   expect(rows.map(({ engine, benchmark, cores }) => `${engine} ${benchmark} ${cores}`)).toEqual(
     engines
       .split(",")
@@ -189,8 +195,8 @@ test("several generators insert disjoint records", async () => {
   const load = ["--engine", "hashlog", "--dir", path.join(dir, "inserts"), "--preset", "workloadd"];
   const sizes = ["-p", "recordcount=1000", "-p", "operationcount=4000", "--json"];
   expect(await cli("ycsb", "load", ...load, ...sizes)).toMatchObject({ exit: 0 });
-  const ran = await cli("ycsb", "run", ...load, ...sizes, "-threads", "5", "--cores", "2");
-  const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  const run = await cli("ycsb", "run", ...load, ...sizes, "-threads", "5", "--cores", "2");
+  const [row] = resultSchema.parse(JSON.parse(run.out)).rows;
   expect(row).toMatchObject({ operations: 4000, errors: 0, cores: 2 });
   const inserts = row!.perOperation.find(({ operation }) => operation === "INSERT")!.count;
   expect(row!.stats!.keys).toBe(1000 + inserts);
@@ -201,8 +207,8 @@ test("an experiment can vary the number of generators", async () => {
   const workload = "{name: workloada, records: 500, operations: 2000, value: 100}";
   const load = "load: {clients: 4, cores: [1, 2], rate: 20000}";
   fs.writeFileSync(file, ["engine: [lsm]", `workload: ${workload}`, load].join("\n"));
-  const ran = await cli("run", file, "--out", path.join(dir, "cores"), "--json");
-  const { rows } = resultSchema.parse(JSON.parse(ran.out));
+  const run = await cli("run", file, "--out", path.join(dir, "cores"), "--json");
+  const { rows } = resultSchema.parse(JSON.parse(run.out));
   expect(rows.map(({ cores, operations }) => [cores, operations])).toEqual([
     [1, 2000],
     [2, 2000],
@@ -215,11 +221,19 @@ test("an experiment can vary the number of generators", async () => {
 });
 
 test("more threads than clients, and a single-threaded engine, are rejected", async () => {
-  const few = await cli("engines", "--engines", "lsm", "--cores", "3", "--concurrency", "2");
-  expect(few).toMatchObject({ exit: 64, err: expect.stringContaining("--clients 3") });
-  const mine = writeSingleThreadedEngine(dir);
+  const tooFewClients = await cli(
+    "engines",
+    "--engines",
+    "lsm",
+    "--cores",
+    "3",
+    "--concurrency",
+    "2",
+  );
+  expect(tooFewClients).toMatchObject({ exit: 64, err: expect.stringContaining("--clients 3") });
+  const engineFile = writeSingleThreadedEngine(dir);
   const load = ["--cores", "2", "--concurrency", "2", "--dir", dir];
-  const single = await cli("engines", "--engines", `lsm,${mine}`, ...load);
+  const single = await cli("engines", "--engines", `lsm,${engineFile}`, ...load);
   expect(single).toMatchObject({
     exit: 64,
     err: expect.stringContaining("mine.mjs: only one thread"),

@@ -26,13 +26,13 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function ringbench(words: readonly string[], nodeOptions = "") {
+function runRingbench(args: readonly string[], nodeOptions = "") {
   const env = { ...process.env, NODE_OPTIONS: nodeOptions };
-  return spawnSync(process.execPath, [MAIN, ...words], { cwd: dir, env, encoding: "utf8" });
+  return spawnSync(process.execPath, [MAIN, ...args], { cwd: dir, env, encoding: "utf8" });
 }
 
 test("without node:ffi, the error names the required Node version and flag", () => {
-  const { status, stderr } = ringbench(["conform", "./mine.ts"], "--no-experimental-ffi");
+  const { status, stderr } = runRingbench(["conform", "./mine.ts"], "--no-experimental-ffi");
   expect(status).toBe(70);
   expect(stderr).toMatch(/^ringbench: ENGINE_UNAVAILABLE: .* runs without node:ffi; use 26\.9 or/);
   expect(stderr).toContain("NODE_OPTIONS=--experimental-ffi");
@@ -40,7 +40,7 @@ test("without node:ffi, the error names the required Node version and flag", () 
 
 describe.skipIf(!hasProgram(process.env, ["cc"]))("the compiled C engine (needs cc)", () => {
   beforeAll(() => {
-    const { status, stderr } = ringbench(["conform", "./mine.ts"]);
+    const { status, stderr } = runRingbench(["conform", "./mine.ts"]);
     expect(status).toBe(70);
     const [, build] =
       /ENGINE_UNAVAILABLE: .*mine\.so: .*; build the library with: (cc .*) \(at /.exec(stderr)!;
@@ -48,7 +48,7 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("the compiled C engine (needs 
   });
 
   test("passes the conformance suite", () => {
-    const { status, stdout } = ringbench(["conform", "./mine.ts", "--no-bench", "--json"]);
+    const { status, stdout } = runRingbench(["conform", "./mine.ts", "--no-bench", "--json"]);
     const { cases, passed } = JSON.parse(stdout) as ConformDocument;
     expect(cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     expect(passed).toBeGreaterThan(50);
@@ -56,8 +56,8 @@ describe.skipIf(!hasProgram(process.env, ["cc"]))("the compiled C engine (needs 
   });
 
   test("detects a corrupted byte in synced data", () => {
-    const words = ["--engines", "./mine.ts", "--benchmarks", "changed byte", "--case", "2"];
-    const { stdout } = ringbench(["engines", "--suite", "faults", ...words, "--json"]);
+    const args = ["--engines", "./mine.ts", "--benchmarks", "changed byte", "--case", "2"];
+    const { stdout } = runRingbench(["engines", "--suite", "faults", ...args, "--json"]);
     const { rows } = faultResultSchema.parse(JSON.parse(stdout));
     expect(rows).toMatchObject([{ engine: "c", cases: 1, detected: 1 }]);
   });

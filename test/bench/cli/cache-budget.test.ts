@@ -24,45 +24,56 @@ beforeAll(() => {
 
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
-async function valueBytes(...argv: string[]): Promise<number> {
+async function measureValueBytes(...argv: string[]): Promise<number> {
   const { out, err, exit } = await inProcessCli(...argv, "--json");
   expect(exit, err).toBe(0);
   const { memoryBytes } = resultSchema.parse(JSON.parse(out)).rows[0]!.stats;
   return (memoryBytes as Record<string, number>).values!;
 }
 
-const engines = (...argv: string[]) =>
-  valueBytes(
+const measureEnginesCommand = (...argv: string[]) =>
+  measureValueBytes(
     ...["engines", "--engines", "memory", "--benchmarks", "fillseq", "--value-size", "1000"],
     ...["--records", String(RECORDS), "--cache-bytes", "512KiB", "--dir", dir, ...argv],
   );
 
 test("`engines` stays within the budget, unless memoryBytes overrides it", async () => {
-  const kept = await engines();
-  expect(kept).toBeLessThan(BUDGET);
-  expect(kept).toBeGreaterThan(BUDGET / 4);
-  expect(await engines("--setting", "memory.memoryBytes=8MiB")).toBeGreaterThan(RECORDS * 1000);
+  const residentBytes = await measureEnginesCommand();
+  expect(residentBytes).toBeLessThan(BUDGET);
+  expect(residentBytes).toBeGreaterThan(BUDGET / 4);
+  expect(await measureEnginesCommand("--setting", "memory.memoryBytes=8MiB")).toBeGreaterThan(
+    RECORDS * 1000,
+  );
 });
 
 test("`engines --nodes` applies the budget to all nodes combined", async () => {
   const nodes = ["--suite", "ycsb", "--benchmarks", "workloadc", "--nodes", "2", "--n", "1"];
-  const asked = ["--engines", "memory", "--records", String(RECORDS), "--cache-bytes", "512KiB"];
-  const { out } = await cli("engines", ...nodes, ...asked, "--dir", dir, "--json");
+  const engineArgs = [
+    "--engines",
+    "memory",
+    "--records",
+    String(RECORDS),
+    "--cache-bytes",
+    "512KiB",
+  ];
+  const { out } = await cli("engines", ...nodes, ...engineArgs, "--dir", dir, "--json");
   const { rows } = resultSchema.parse(JSON.parse(out));
-  const kept = rows.map(({ stats }) => (stats.memoryBytes as Record<string, number>).values!);
-  expect(kept).toHaveLength(2);
-  for (const each of kept) expect(each).toBeLessThan(BUDGET);
+  const residentBytes = rows.map(
+    ({ stats }) => (stats.memoryBytes as Record<string, number>).values!,
+  );
+  expect(residentBytes).toHaveLength(2);
+  for (const bytes of residentBytes) expect(bytes).toBeLessThan(BUDGET);
 });
 
 test("`ycsb` and `run` stay within the budget", async () => {
   const store = ["--engine", "memory", "--dir", path.join(dir, "ycsb"), "--preset", "workloada"];
   const sizes = ["-p", `recordcount=${RECORDS}`, "--cache-bytes", "512KiB"];
-  expect(await valueBytes("ycsb", "load", ...store, ...sizes)).toBeLessThan(BUDGET);
+  expect(await measureValueBytes("ycsb", "load", ...store, ...sizes)).toBeLessThan(BUDGET);
   const file = path.join(dir, "experiment.yaml");
   const workload = `{name: workloadc, records: ${RECORDS}, operations: 100}`;
   fs.writeFileSync(file, `engine: memory\ncache: 512KiB\nworkload: ${workload}\n`);
   const out = path.join(dir, "experiment");
-  expect(await valueBytes("run", file, "--out", out)).toBeLessThan(BUDGET);
+  expect(await measureValueBytes("run", file, "--out", out)).toBeLessThan(BUDGET);
 });
 
 test("the node.yaml of a node process derives memoryBytes from the budget", async () => {
@@ -76,16 +87,18 @@ test("the node.yaml of a node process derives memoryBytes from the budget", asyn
     port: 7501,
     delayMs: 0,
   };
-  const settingsOf = async (name: string, engineSettings = {}) => {
+  const generateEngineSettings = async (name: string, engineSettings = {}) => {
     await createClusterFolder(path.join(dir, name), { ...shape, engineSettings });
     return parse(fs.readFileSync(path.join(dir, name, "n1", "node.yaml"), "utf8")).engineSettings;
   };
-  expect(await settingsOf("plain")).toEqual({ memoryBytes: BUDGET - 128 * KIB });
+  expect(await generateEngineSettings("plain")).toEqual({ memoryBytes: BUDGET - 128 * KIB });
   const given = { memoryBytes: 65_536, snapshotLogBytes: 65_536 };
-  expect(await settingsOf("given", given)).toEqual(given);
+  expect(await generateEngineSettings("given", given)).toEqual(given);
   // Module paths become absolute, because a node may be restarted from another directory.
   const compaction = path.resolve("mine.ts");
-  expect(await settingsOf("module", { compaction: "./mine.ts" })).toMatchObject({ compaction });
+  expect(await generateEngineSettings("module", { compaction: "./mine.ts" })).toMatchObject({
+    compaction,
+  });
 });
 
 test("openEngine does not apply cacheBytes to values, which keep their 1 GiB default", async () => {

@@ -36,18 +36,20 @@ function listDocuments([command, subcommand]: readonly string[]): DocumentName[]
 function findProblem(name: DocumentName, value: unknown): string | undefined {
   const parsed = DOCUMENTS[name].schema.safeParse(value);
   if (!parsed.success) return `${name}: ${z.prettifyError(parsed.error)}`;
-  const unknown = new Set(listDropped(value, parsed.data, ""));
+  const unknown = new Set(listDroppedFields(value, parsed.data, ""));
   return unknown.size === 0 ? undefined : `${name}: unknown fields ${[...unknown].join(", ")}`;
 }
 
 /**
  * Returns the paths of the fields that parsing dropped because the schema does not declare them.
  */
-function listDropped(value: unknown, parsed: unknown, path: string): string[] {
+function listDroppedFields(value: unknown, parsed: unknown, path: string): string[] {
   if (typeof value !== "object" || value === null) return [];
   return Object.entries(value).flatMap(([key, child]) => {
-    const at = Array.isArray(value) ? `${path}[]` : `${path}.${key}`;
-    const kept = (parsed as Record<string, unknown>)[key];
-    return kept === undefined ? [at] : listDropped(child, kept, at);
+    const childPath = Array.isArray(value) ? `${path}[]` : `${path}.${key}`;
+    const parsedChild = (parsed as Record<string, unknown>)[key];
+    return parsedChild === undefined
+      ? [childPath]
+      : listDroppedFields(child, parsedChild, childPath);
   });
 }

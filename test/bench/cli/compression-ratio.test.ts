@@ -27,8 +27,8 @@ test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
     for (const compressionRatio of [0.2, 1]) {
       const { workload, clients } = planRun(name, { compressionRatio });
       const planned = name === "readrandom" ? { ...workload, dbBench: {} } : workload;
-      const made = makeWorkload(toSharedWorkload({ workload: planned, clients, seed: 1 }));
-      expect(Math.abs(measureCompression(made).lz4! - compressionRatio)).toBeLessThan(0.1);
+      const generated = makeWorkload(toSharedWorkload({ workload: planned, clients, seed: 1 }));
+      expect(Math.abs(measureCompression(generated).lz4! - compressionRatio)).toBeLessThan(0.1);
     }
   },
 );

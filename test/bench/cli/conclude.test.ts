@@ -8,9 +8,9 @@ import { Exit } from "../../../bench/system/usage.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
-function textOf(rows: readonly Row[]): string {
+function formatRows(rows: readonly Row[]): string {
   let text = "";
-  const context = { out: (more: string) => void (text += more) } as CliContext;
+  const context = { out: (chunk: string) => void (text += chunk) } as CliContext;
   const outcome = {
     result: makeResult(rows),
     details: {},
@@ -23,12 +23,12 @@ function textOf(rows: readonly Row[]): string {
   return text;
 }
 
-function runs(cores: number, opsPerSec: number, elapsedNs: number): Row[] {
+function createRuns(cores: number, opsPerSec: number, elapsedNs: number): Row[] {
   return [1, 2, 3].map((run) => makeRow({ opsPerSec, run, over: { cores, elapsedNs } }));
 }
 
 test("a multi-core run that was too short is marked", () => {
-  const text = textOf([...runs(1, 100, 2e9), ...runs(2, 50, 1e8)]);
+  const text = formatRows([...createRuns(1, 100, 2e9), ...createRuns(2, 50, 1e8)]);
   expect(text).toMatch(/hashlog +3 +100 /);
   expect(text).toMatch(/hashlog +3 \(too short\) +50/);
 });
@@ -37,20 +37,20 @@ test("a failed read does not count as a key that was not found", () => {
   const returns = { OK: 440, ERROR: 550, NOT_FOUND: 10 };
   const perOperation = [{ operation: "READ", count: 1000, returns }];
   const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-  const text = textOf([makeRow({ over: { perOperation, errors: 550, faults } })]);
+  const text = formatRows([makeRow({ over: { perOperation, errors: 550, faults } })]);
   expect(text).toContain("keys found: 97.8 %");
 });
 
 test("the speed-up from more cores is printed below the tables", () => {
-  const text = textOf([...runs(1, 100, 2e9), ...runs(2, 190, 2e9)]);
+  const text = formatRows([...createRuns(1, 100, 2e9), ...createRuns(2, 190, 2e9)]);
   expect(text).toContain("\nhashlog workloada: 2 cores did 1.90 times as much as one (95 %");
 });
 
 test("the table shows throughput with and without compaction, and marks unusable values", () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
-  const over = { settled: { ms: 1, opsPerSec: 40 }, stats };
-  const text = textOf([makeRow({ opsPerSec: 900, over })]);
+  const overrides = { settled: { ms: 1, opsPerSec: 40 }, stats };
+  const text = formatRows([makeRow({ opsPerSec: 900, over: overrides })]);
   expect(text).toMatch(/ops\/s +range +with compaction +p50.*\nhashlog +1 +900 +40\.0 /);
   expect(text).toContain("\n  unusable: compactions were behind (affects writeAmplification)\n");
-  expect(textOf([makeRow()])).not.toMatch(/with compaction|unusable/);
+  expect(formatRows([makeRow()])).not.toMatch(/with compaction|unusable/);
 });

@@ -10,7 +10,7 @@ import { cli } from "./run-cli.ts";
 let dir: string;
 
 /** In the tables below, this placeholder stands for a temporary folder. */
-const D = "D:";
+const DIR_PLACEHOLDER = "D:";
 
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-errors-"));
@@ -35,7 +35,7 @@ afterAll(() => {
 
 type Case = readonly [commandLine: string, exit: 64 | 70, ...fragments: string[]];
 
-const NAMES: readonly Case[] = [
+const UNKNOWN_NAMES: readonly Case[] = [
   ["enginse", 64, 'command "enginse"', '"engines"'],
   ["help", 64, 'command "help"', '"--help"'],
   ["foo", 64, 'unknown command "foo"; run `ringbench --help` to list'],
@@ -97,7 +97,7 @@ const NAMES: readonly Case[] = [
   ["ycsb run --engine nul --dir D:/empty --preset workloada", 64, "nul", "null"],
 ];
 
-const VALUES: readonly Case[] = [
+const INVALID_VALUES: readonly Case[] = [
   ["engines --records many", 64, '--records "many" is not an integer'],
   ["engines --records 0", 64, '--records "0" must be at least 1'],
   ["engines --records -5", 64, '--records "-5" must be at least 1'],
@@ -188,7 +188,7 @@ const VALUES: readonly Case[] = [
   ],
 ];
 
-const WORDS: readonly Case[] = [
+const WRONG_ARGUMENTS: readonly Case[] = [
   ["", 64, "no command given", "--help"],
   ["engines extra", 64, 'unexpected "extra" after engines'],
   ["ycsb", 64, "ycsb requires a subcommand: load, run"],
@@ -205,7 +205,7 @@ const WORDS: readonly Case[] = [
   ["report a b", 64, "several results requires --out DIR"],
 ];
 
-const FILES: readonly Case[] = [
+const INVALID_FILES: readonly Case[] = [
   ["ycsb run --engine null -P D:/none", 64, "cannot read D:/none: no such file"],
   ["ycsb run --engine null -P D:/empty", 64, "cannot read D:/empty: it is a directory"],
   ["ycsb run --engine null -P D:/bad.properties", 64, "recordcount", '"many"'],
@@ -262,19 +262,24 @@ const FILES: readonly Case[] = [
 ];
 
 test.each([
-  ["reports unknown names", NAMES],
-  ["reports invalid values", VALUES],
-  ["reports missing and surplus arguments", WORDS],
-  ["reports unusable files and folders", FILES],
+  ["reports unknown names", UNKNOWN_NAMES],
+  ["reports invalid values", INVALID_VALUES],
+  ["reports missing and surplus arguments", WRONG_ARGUMENTS],
+  ["reports unusable files and folders", INVALID_FILES],
 ] as const)("%s", async (_what, cases) => {
-  const here = (text: string) => text.replaceAll(`${D}/`, `${dir}/`).replaceAll(D, dir);
-  for (const [words, code, ...says] of cases) {
-    const argv = words.split(" ").filter((word) => word !== "");
-    const { exit, out, err } = await cli(...argv.map(here));
-    expect({ words, exit, err }).toMatchObject({ exit: code });
-    expect({ words, out, lines: err.split("\n").length - 1 }).toEqual({ words, out: "", lines: 1 });
+  const expandDir = (text: string) =>
+    text.replaceAll(`${DIR_PLACEHOLDER}/`, `${dir}/`).replaceAll(DIR_PLACEHOLDER, dir);
+  for (const [commandLine, code, ...fragments] of cases) {
+    const argv = commandLine.split(" ").filter((arg) => arg !== "");
+    const { exit, out, err } = await cli(...argv.map(expandDir));
+    expect({ words: commandLine, exit, err }).toMatchObject({ exit: code });
+    expect({ words: commandLine, out, lines: err.split("\n").length - 1 }).toEqual({
+      words: commandLine,
+      out: "",
+      lines: 1,
+    });
     expect(err).toMatch(/^ringbench: /);
-    for (const each of says) expect(err).toContain(here(each));
+    for (const fragment of fragments) expect(err).toContain(expandDir(fragment));
   }
 });
 

@@ -4,7 +4,7 @@ import fs from "node:fs";
 import os from "node:os";
 import path from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
-import { fakeCli, heardCli } from "./run-cli.ts";
+import { fakeCli, runCliWithListener } from "./run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-few-cores-"));
 const file = path.join(dir, "two.yaml");
@@ -23,7 +23,7 @@ afterAll(() => {
 const DATA = ["--dir", path.join(dir, "data")];
 const SIZES = ["--records", "100", "--benchmarks", "readrandom", "--concurrency", "2"];
 
-const TOLD =
+const WARNING =
   "ringbench: requested load from 2 cores, but this machine has " +
   "1; load generators will share cores\n";
 
@@ -31,26 +31,26 @@ test.each([
   ["engines", "--engines", "lsm", ...SIZES, "--cores", "1,2", ...DATA],
   ["ycsb", "run", "--engine", "null", "--preset", "workloada", "-threads", "2", "--cores", "2"],
   ["run", file, "--out", path.join(dir, "out")],
-])("%s warns once if two cores are requested on a single-core machine", async (...words) => {
+])("%s warns once if two cores are requested on a single-core machine", async (...args) => {
   const cores = vi.spyOn(os, "availableParallelism").mockReturnValue(1);
-  const few = await fakeCli(...words);
-  expect(few.exit, few.err).toBe(0);
-  expect(few.err.split(TOLD)).toHaveLength(2);
+  const oneCore = await fakeCli(...args);
+  expect(oneCore.exit, oneCore.err).toBe(0);
+  expect(oneCore.err.split(WARNING)).toHaveLength(2);
   cores.mockReturnValue(2);
-  expect((await fakeCli(...words)).err).not.toContain("share cores");
+  expect((await fakeCli(...args)).err).not.toContain("share cores");
 });
 
 test("choose prints the warning before it measures", async () => {
   vi.spyOn(os, "availableParallelism").mockReturnValue(1);
-  const words = ["choose", "--engines", "lmdb", "--data", "1MB", "--clients", "2", "--cores", "2"];
-  let isTold = false;
-  const ended = await heardCli(
+  const args = ["choose", "--engines", "lmdb", "--data", "1MB", "--clients", "2", "--cores", "2"];
+  let hasWarned = false;
+  const outcome = await runCliWithListener(
     ({ err }) => {
-      if (isTold || !err.includes(TOLD)) return;
-      isTold = true;
+      if (hasWarned || !err.includes(WARNING)) return;
+      hasWarned = true;
       process.emit("SIGINT");
     },
-    [...words, ...DATA],
+    [...args, ...DATA],
   );
-  expect({ isTold, exit: ended.exit }).toEqual({ isTold: true, exit: 130 });
+  expect({ isTold: hasWarned, exit: outcome.exit }).toEqual({ isTold: true, exit: 130 });
 });

@@ -11,7 +11,7 @@ import { DataDir, findLeftoverDataDirs, makeFolders } from "../../../bench/syste
 import { openEngine } from "../../../engines/registry.ts";
 import { cli } from "./run-cli.ts";
 
-const NOBODY = 65_534;
+const UNPRIVILEGED_UID = 65_534;
 const QUICK = ["engines", "--engines", "null", "--benchmarks", "fillseq", "--records", "10"];
 
 let dir = "";
@@ -30,12 +30,12 @@ afterAll(() => {
 });
 
 /** Runs the command without root privileges, because root bypasses permission checks. */
-async function asNobody(...argv: readonly string[]) {
+async function runUnprivileged(...argv: readonly string[]) {
   if (process.geteuid?.() !== 0) return cli(...argv);
   // Load all modules first, because the unprivileged user may be unable to read this checkout.
   await cli(...QUICK, "--dir", path.join(dir, "warm"));
   await cli("verify", path.join(dir, "warm"));
-  process.seteuid!(NOBODY);
+  process.seteuid!(UNPRIVILEGED_UID);
   try {
     return await cli(...argv);
   } finally {
@@ -76,11 +76,11 @@ describe("a folder without permissions", () => {
     [[...QUICK, "--dir", "D/readonly"], "--dir D/readonly", 64],
     [["verify", "D/closed"], "ENGINE_IO: cannot read D/closed", 70],
   ] as const)("%j fails with EACCES and advice", async (argv, message, code) => {
-    const here = (text: string) => text.replace("D/", `${dir}/`);
-    const says = here(message);
-    const { exit, err } = await asNobody(...argv.map(here));
+    const expandDir = (text: string) => text.replace("D/", `${dir}/`);
+    const expected = expandDir(message);
+    const { exit, err } = await runUnprivileged(...argv.map(expandDir));
     expect({ exit, err }).toMatchObject({ exit: code });
-    expect(err).toContain(says);
+    expect(err).toContain(expected);
     expect(err).toContain("(EACCES)");
     expect(err).toMatch(/; (choose another directory|run the command as)/);
   });
@@ -89,22 +89,22 @@ describe("a folder without permissions", () => {
 describe("data left by a killed run", () => {
   test("is reported with a command that removes it, unlike the data of a live run", async () => {
     const parent = path.join(dir, "results");
-    const gone = spawnSync(process.execPath, ["-e", ""]).pid;
-    const names = ["ringbench-data-abcdef", `old/ringbench-data-${gone}-ABC123`];
-    const left = names.map((name) => path.join(parent, name));
-    for (const each of left) fs.mkdirSync(each, { recursive: true });
+    const deadPid = spawnSync(process.execPath, ["-e", ""]).pid;
+    const names = ["ringbench-data-abcdef", `old/ringbench-data-${deadPid}-ABC123`];
+    const leftovers = names.map((name) => path.join(parent, name));
+    for (const each of leftovers) fs.mkdirSync(each, { recursive: true });
     const running = new DataDir(parent);
     try {
-      expect(findLeftoverDataDirs(parent).sort()).toEqual(left.sort());
+      expect(findLeftoverDataDirs(parent).sort()).toEqual(leftovers.sort());
       const { exit, err } = await cli(...QUICK, "--dir", parent);
       expect(exit).toBe(0);
       const [line] = err.split("\n").filter((each) => each.includes("killed"));
-      const words = line!.split(": rm -r ")[1]!.split(" ");
-      expect(words.map((word) => path.resolve(word)).sort()).toEqual(left.sort());
+      const paths = line!.split(": rm -r ")[1]!.split(" ");
+      expect(paths.map((arg) => path.resolve(arg)).sort()).toEqual(leftovers.sort());
     } finally {
       running.close();
     }
-    for (const each of left) fs.rmSync(each, { recursive: true });
+    for (const each of leftovers) fs.rmSync(each, { recursive: true });
     expect((await cli(...QUICK, "--dir", parent)).err).not.toContain("killed");
   });
 });

@@ -9,7 +9,7 @@ import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
 import { parseResult } from "../../../reports/model/result.ts";
 import { cli } from "./run-cli.ts";
 
-const SHAPE = ["--engine", "memory", "--preset", "workloada", "-p", "recordcount=500"];
+const WORKLOAD_ARGS = ["--engine", "memory", "--preset", "workloada", "-p", "recordcount=500"];
 
 /** Matches the commas outside quotes. */
 const COMMAS = /,(?=(?:[^"]*"[^"]*")*[^"]*$)/;
@@ -30,16 +30,16 @@ test("CSV, hlog, hgrm, YCSB's text and the page have the numbers of the JSON", a
   const read = (...names: string[]) => fs.readFileSync(path.join(dir, "out", ...names), "utf8");
   try {
     const data = ["--dir", path.join(dir, "data")];
-    expect((await cli("ycsb", "load", ...SHAPE, ...data)).exit).toBe(0);
+    expect((await cli("ycsb", "load", ...WORKLOAD_ARGS, ...data)).exit).toBe(0);
     const size = ["-p", "operationcount=5000", "--out", path.join(dir, "out")];
-    const { out: ycsb, exit } = await cli("ycsb", "run", ...SHAPE, ...data, ...size);
+    const { out: ycsb, exit } = await cli("ycsb", "run", ...WORKLOAD_ARGS, ...data, ...size);
     expect(exit).toBe(0);
     const [row] = parseResult(read("result.json")).rows;
     const [head, ...lines] = read("rows.csv")
       .trim()
       .split("\n")
       .map((line) => line.split(COMMAS));
-    const cellOf = (operation: string, column: string): string => {
+    const getCell = (operation: string, column: string): string => {
       const line = lines.find((cells) => cells[head!.indexOf("operation")] === operation)!;
       return line[head!.indexOf(column)]!;
     };
@@ -50,9 +50,9 @@ test("CSV, hlog, hgrm, YCSB's text and the page have the numbers of the JSON", a
     expect(row!.perOperation.map(({ operation }) => operation)).toEqual(["READ", "UPDATE"]);
     for (const { operation, count, service } of row!.perOperation) {
       const { p99, max, mean } = service!;
-      expect(Number(cellOf(operation, "count"))).toBe(count);
-      expect(Number(cellOf(operation, "serviceP99Ns"))).toBe(p99);
-      expect(Number(cellOf(operation, "serviceMeanNs"))).toBe(mean);
+      expect(Number(getCell(operation, "count"))).toBe(count);
+      expect(Number(getCell(operation, "serviceP99Ns"))).toBe(p99);
+      expect(Number(getCell(operation, "serviceMeanNs"))).toBe(mean);
       const tag = log.tags.find((each) => each.tag === operation)!;
       expect(tag).toMatchObject({ totalCount: count, p99, max });
       expect(ycsb).toContain(`[${operation}], Operations, ${count}\n`);
@@ -64,7 +64,7 @@ test("CSV, hlog, hgrm, YCSB's text and the page have the numbers of the JSON", a
     expect(log).toMatchObject({ totalCount: 5000, p99, max });
     expect(hgrm).toMatch(new RegExp(`Max += +${(max / 1000).toFixed(3)}, Total count += +5000`));
     expect(isShown(page, p99), `${p99} ns on the page`).toBe(true);
-    expect(Number(cellOf("OVERALL", "opsPerSec"))).toBe(row!.opsPerSec);
+    expect(Number(getCell("OVERALL", "opsPerSec"))).toBe(row!.opsPerSec);
   } finally {
     fs.rmSync(dir, { recursive: true, force: true });
   }

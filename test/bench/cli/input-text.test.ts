@@ -18,32 +18,32 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, ...parts: (string | Buffer)[]): string {
+function writeFile(name: string, ...parts: (string | Buffer)[]): string {
   const file = path.join(dir, name);
   fs.writeFileSync(file, Buffer.concat(parts.map((part) => Buffer.from(part))));
   return file;
 }
 
 const TEXT = "title: Zürich\nseed: 5 €\n";
-const LITTLE = Buffer.from(TEXT, "utf16le");
-const BIG = Buffer.from(LITTLE).swap16();
+const UTF16_LE = Buffer.from(TEXT, "utf16le");
+const UTF16_BE = Buffer.from(UTF16_LE).swap16();
 
 describe("readInput", () => {
   test.for<[string, ...(string | Buffer)[]]>([
     ["UTF-8", TEXT],
     ["UTF-8 with a byte-order mark", "\ufeff", TEXT],
-    ["UTF-16 LE with a byte-order mark", Buffer.from([0xff, 0xfe]), LITTLE],
-    ["UTF-16 BE with a byte-order mark", Buffer.from([0xfe, 0xff]), BIG],
-    ["UTF-16 LE without a byte-order mark", LITTLE],
-    ["UTF-16 BE without a byte-order mark", BIG],
+    ["UTF-16 LE with a byte-order mark", Buffer.from([0xff, 0xfe]), UTF16_LE],
+    ["UTF-16 BE with a byte-order mark", Buffer.from([0xfe, 0xff]), UTF16_BE],
+    ["UTF-16 LE without a byte-order mark", UTF16_LE],
+    ["UTF-16 BE without a byte-order mark", UTF16_BE],
     ["CRLF line endings", TEXT.replaceAll("\n", "\r\n")],
     ["CR line endings", TEXT.replaceAll("\n", "\r")],
   ])("decodes %s", ([name, ...parts]) => {
-    expect(readInput(fileOf(name, ...parts))).toBe(TEXT);
+    expect(readInput(writeFile(name, ...parts))).toBe(TEXT);
   });
 
   test("returns an empty string for an empty file", () => {
-    expect(readInput(fileOf("empty"))).toBe("");
+    expect(readInput(writeFile("empty"))).toBe("");
   });
 
   test.for<[string, string, ...(string | Buffer)[]]>([
@@ -66,12 +66,12 @@ describe("readInput", () => {
       "a",
       Buffer.from([0xe2, 0x82]),
     ],
-  ])("rejects %s with the position and advice", ([name, place, ...parts]) => {
-    const file = fileOf(`${name}.txt`, ...parts);
-    const cure =
+  ])("rejects %s with the position and advice", ([name, position, ...parts]) => {
+    const file = writeFile(`${name}.txt`, ...parts);
+    const advice =
       "save it as UTF-8, or convert it from its current encoding, " +
       "for example: iconv -f WINDOWS-1252";
-    expect(() => readInput(file)).toThrow(`${file} is not UTF-8: ${place}; ${cure}`);
+    expect(() => readInput(file)).toThrow(`${file} is not UTF-8: ${position}; ${advice}`);
   });
 
   test.for<[string, string, Buffer]>([
@@ -79,16 +79,18 @@ describe("readInput", () => {
     ["Zstandard", "unzstd", Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 4])],
     ["a spreadsheet", "save the sheet as CSV UTF-8", Buffer.from("PK\x03\x04")],
     ["half of a UTF-16 character", "UTF-16LE", Buffer.from([0xff, 0xfe, 65])],
-  ])("recognises and rejects %s", ([name, says, bytes]) => {
-    expect(() => readInput(fileOf(name, bytes))).toThrow(says);
+  ])("recognises and rejects %s", ([name, message, bytes]) => {
+    expect(() => readInput(writeFile(name, bytes))).toThrow(message);
   });
 });
 
 test("check-history rejects latin1 keys instead of merging them into one key", async () => {
-  const event = (type: string, key: string) =>
+  const formatEvent = (type: string, key: string) =>
     `{"process":0,"type":"${type}","f":"write","key":"${key}","value":1}\n`;
-  const text = ["é", "è"].map((key) => event("invoke", key) + event("ok", key)).join("");
-  const file = fileOf("keys.jsonl", Buffer.from(text, "latin1"));
+  const text = ["é", "è"]
+    .map((key) => formatEvent("invoke", key) + formatEvent("ok", key))
+    .join("");
+  const file = writeFile("keys.jsonl", Buffer.from(text, "latin1"));
   const { exit, err } = await cli(
     "check-history",
     file,

@@ -17,19 +17,22 @@ afterAll(() => {
 });
 
 describe("help", () => {
-  test.each(["engines", "report", "hlog", "generate"])("of %s has an example", async (verb) => {
-    const { exit, out } = await cli(verb, "--help");
-    expect(exit).toBe(0);
-    expect(out).toContain(`$ ringbench ${verb}`);
-  });
+  test.each(["engines", "report", "hlog", "generate"])(
+    "of %s has an example",
+    async (commandName) => {
+      const { exit, out } = await cli(commandName, "--help");
+      expect(exit).toBe(0);
+      expect(out).toContain(`$ ringbench ${commandName}`);
+    },
+  );
 
   test("of ycsb has an example; the main help lists commands and exit codes", async () => {
     for (const argv of [["ycsb"], ["ycsb", "run"], ["ycsb", "load"]]) {
       expect((await cli(...argv, "--help")).out).toContain("$ ringbench ycsb run");
     }
     const { out } = await cli("--help");
-    for (const verb of ["engines", "ycsb", "report", "hlog", "generate"])
-      expect(out).toContain(verb);
+    for (const commandName of ["engines", "ycsb", "report", "hlog", "generate"])
+      expect(out).toContain(commandName);
     expect(out).toContain("130");
   });
 
@@ -39,16 +42,16 @@ describe("help", () => {
     for (const command of commands) {
       const short = (await cli(...command, "--help")).out;
       expect([command, short.split("\n").length <= 41]).toEqual([command, true]);
-      const whole = (await cli(...command, "--help", "--all")).out;
-      expect((await cli(...command, "--all", "--help")).out).toBe(whole);
-      if (whole === short) continue;
+      const fullHelp = (await cli(...command, "--help", "--all")).out;
+      expect((await cli(...command, "--all", "--help")).out).toBe(fullHelp);
+      if (fullHelp === short) continue;
       expect(short).toContain(`All flags: ringbench ${command.join(" ")} --help --all`);
     }
   });
 
   test("mentions faults only for engines, and shows the defaults of flags", async () => {
-    for (const verb of ["ycsb", "report", "hlog", "generate"]) {
-      const argv = verb === "ycsb" ? [verb, "run"] : [verb];
+    for (const commandName of ["ycsb", "report", "hlog", "generate"]) {
+      const argv = commandName === "ycsb" ? [commandName, "run"] : [commandName];
       const { out } = await cli(...argv, "--help", "--all");
       expect(out).not.toMatch(/faults/);
     }
@@ -130,8 +133,8 @@ describe("engines", () => {
 
   test("rows follow the order of --engines, regardless of which engine ran first", async () => {
     const args = ["--engines", "memory,null", "--benchmarks", "readseq,fillseq", "--seed", "2"];
-    const more = ["--records", "200", "--repeat", "2", "--json", "--dir", dir];
-    const { out, err } = await inProcessCli("engines", ...args, ...more);
+    const extraArgs = ["--records", "200", "--repeat", "2", "--json", "--dir", dir];
+    const { out, err } = await inProcessCli("engines", ...args, ...extraArgs);
     const { rows, config } = resultSchema.parse(JSON.parse(out));
     expect(rows.map(({ engine, benchmark, run }) => `${engine} ${benchmark} ${run}`)).toEqual([
       ...["memory readseq 1", "memory readseq 2", "memory fillseq 1", "memory fillseq 2"],
@@ -240,17 +243,17 @@ describe("engines", () => {
 test("report warns when it replaces a different result", async () => {
   const [a, b] = ["a", "b"].map((name) => path.join(dir, "results", name)) as [string, string];
   for (const out of [a, b]) {
-    const words = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq"];
-    expect((await fakeCli("engines", ...words, "--out", out)).exit).toBe(0);
+    const args = ["--engines", "null", "--records", "200", "--benchmarks", "fillseq"];
+    expect((await fakeCli("engines", ...args, "--out", out)).exit).toBe(0);
   }
-  const resultOf = (out: string) => fs.readFileSync(path.join(out, "result.json"), "utf8");
-  const before = resultOf(b);
+  const readResultText = (out: string) => fs.readFileSync(path.join(out, "result.json"), "utf8");
+  const before = readResultText(b);
   const comparison = await fakeCli("report", a, b, "--out", b);
   expect(comparison).toMatchObject({ exit: 0, err: expect.stringContaining("report is replaced") });
-  expect(resultOf(b)).toBe(before);
+  expect(readResultText(b)).toBe(before);
   const other = await fakeCli("report", a, "--out", b);
   expect(other).toMatchObject({ exit: 0, err: expect.stringContaining("another result") });
-  expect(resultOf(b)).toBe(resultOf(a));
+  expect(readResultText(b)).toBe(readResultText(a));
   expect(await fakeCli("report", a, "--out", b)).toMatchObject({ exit: 0, err: "" });
 });
 

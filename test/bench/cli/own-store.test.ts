@@ -18,30 +18,36 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-const ringbench = (...words: readonly string[]) => runProgram(dir, ...words);
+const runRingbench = (...args: readonly string[]) => runProgram(dir, ...args);
 
-const addressOf = (module: string) => `${module}#files://${dir}/records`;
+const formatAddress = (module: string) => `${module}#files://${dir}/records`;
 
 test("the example adapter conforms, and a buggy one fails with the wrong value shown", () => {
-  const fine = ringbench("stores", "conform", "--store", addressOf(TINY));
-  expect(fine).toMatchObject({ exit: 0, err: "" });
-  expect(fine.out.match(/^pass /gm)).toHaveLength(6);
-  const mine = path.join(dir, "mine.mts");
+  const passing = runRingbench("stores", "conform", "--store", formatAddress(TINY));
+  expect(passing).toMatchObject({ exit: 0, err: "" });
+  expect(passing.out.match(/^pass /gm)).toHaveLength(6);
+  const buggyAdapter = path.join(dir, "mine.mts");
   const text = fs.readFileSync(TINY, "utf8");
-  fs.writeFileSync(mine, text.replace("(part, value)", "(part, value.slice(1))"));
-  const wrong = ringbench("stores", "conform", "--no-scans", "--store", addressOf("./mine.mts"));
-  expect(wrong).toMatchObject({ exit: 1, err: "" });
-  expect(wrong.out).toContain("the value of key 112,108,97,105,110 must be [[0,0,13,10]], got");
+  fs.writeFileSync(buggyAdapter, text.replace("(part, value)", "(part, value.slice(1))"));
+  const failing = runRingbench(
+    "stores",
+    "conform",
+    "--no-scans",
+    "--store",
+    formatAddress("./mine.mts"),
+  );
+  expect(failing).toMatchObject({ exit: 1, err: "" });
+  expect(failing.out).toContain("the value of key 112,108,97,105,110 must be [[0,0,13,10]], got");
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
 });
 
 test("an experiment measures the store, checks its history and removes its records", () => {
   const file = path.join(dir, "mine.yaml");
   const workload = "{name: workloada, records: 20, operations: 300, value: 20}";
-  const lines = [`store: "${addressOf(TINY)}"`, `workload: ${workload}`, "load: {clients: 4}"];
+  const lines = [`store: "${formatAddress(TINY)}"`, `workload: ${workload}`, "load: {clients: 4}"];
   fs.writeFileSync(file, lines.join("\n"));
-  const ran = ringbench("run", file, "--out", "out");
-  expect(ran).toMatchObject({ exit: 0 });
+  const outcome = runRingbench("run", file, "--out", "out");
+  expect(outcome).toMatchObject({ exit: 0 });
   const { rows } = parseResult(fs.readFileSync(path.join(dir, "out", "result.json"), "utf8"));
   expect(rows[0]).toMatchObject({
     engine: "files",
@@ -56,40 +62,49 @@ test("records that cannot be read or removed at the end are reported", () => {
   const text = fs.readFileSync(TINY, "utf8");
   const clear = "clear: () => rm(dir, { recursive: true, force: true })";
   expect(text).toContain(clear);
-  const lost = 'async () => { throw new StoreError("STORE_LOST", "gone"); }';
-  const changed = text.replace(clear, `clear: ${lost}`);
-  fs.writeFileSync(stuck, changed.replace("getFromAll: get,", `getFromAll: ${lost},`));
+  const throwingFunction = 'async () => { throw new StoreError("STORE_LOST", "gone"); }';
+  const changed = text.replace(clear, `clear: ${throwingFunction}`);
+  fs.writeFileSync(stuck, changed.replace("getFromAll: get,", `getFromAll: ${throwingFunction},`));
   const file = path.join(dir, "stuck.yaml");
   const workload = "{name: workloada, records: 5, operations: 20, value: 20}";
-  fs.writeFileSync(file, `store: "${addressOf(stuck)}"\nworkload: ${workload}\n`);
-  const ran = ringbench("run", file, "--out", "stuck");
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toContain("5 records that could not be read at the end");
+  fs.writeFileSync(file, `store: "${formatAddress(stuck)}"\nworkload: ${workload}\n`);
+  const outcome = runRingbench("run", file, "--out", "stuck");
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toContain("5 records that could not be read at the end");
   const [space] = fs.readdirSync(path.join(dir, "records"));
-  const told = `stores clear --space ${space!.replace("ringbench-", "")} --store ADDRESS`;
-  expect(ran.err).toContain(`\`ringbench ${told}\` to remove them (gone)`);
+  const clearCommand = `stores clear --space ${space!.replace("ringbench-", "")} --store ADDRESS`;
+  expect(outcome.err).toContain(`\`ringbench ${clearCommand}\` to remove them (gone)`);
   fs.rmSync(path.join(dir, "records", space!), { recursive: true });
 });
 
 test("an unsupported workload is rejected in one line, before anything is written", () => {
   const expiring = ["--preset", "workloada", "-p", "ringbench.expireseconds=5"];
-  const ran = ringbench("ycsb", "load", "--store", addressOf(TINY), ...expiring);
-  expect(ran).toMatchObject({ exit: 64, out: "" });
-  expect(ran.err).toMatch(/^ringbench: STORE_UNSUPPORTED: .*: remove ringbench.expireseconds.*\n$/);
+  const outcome = runRingbench("ycsb", "load", "--store", formatAddress(TINY), ...expiring);
+  expect(outcome).toMatchObject({ exit: 64, out: "" });
+  expect(outcome.err).toMatch(
+    /^ringbench: STORE_UNSUPPORTED: .*: remove ringbench.expireseconds.*\n$/,
+  );
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
 });
 
 test("`engines` measures the store alongside the engines, also with scans", () => {
   const suite = ["engines", "--suite", "ycsb", "--benchmarks", "workloada,workloade"];
   const sizes = ["--engines", "memory", "--records", "30", "--concurrency", "2", "--json"];
-  const ran = ringbench(...suite, ...sizes, "--store", addressOf(TINY));
-  expect(ran).toMatchObject({ exit: 0 });
-  const { rows } = parseResult(ran.out);
+  const outcome = runRingbench(...suite, ...sizes, "--store", formatAddress(TINY));
+  expect(outcome).toMatchObject({ exit: 0 });
+  const { rows } = parseResult(outcome.out);
   expect(rows.map(({ engine, benchmark, errors }) => `${engine} ${benchmark} ${errors}`)).toEqual([
     ...["memory workloada 0", "memory workloade 0", "files workloada 0", "files workloade 0"],
   ]);
   expect(fs.readdirSync(path.join(dir, "records"))).toEqual([]);
-  const strict = ringbench(...suite, ...sizes, "--store", addressOf(TINY), "--durability", "group");
+  const strict = runRingbench(
+    ...suite,
+    ...sizes,
+    "--store",
+    formatAddress(TINY),
+    "--durability",
+    "group",
+  );
   expect(strict.err).toContain(
     "skipping engine files: its server is configured for durability os; use --dur",
   );
@@ -97,14 +112,14 @@ test("`engines` measures the store alongside the engines, also with scans", () =
 
 test("an invalid or missing adapter module is rejected", async () => {
   fs.writeFileSync(path.join(dir, "empty.mjs"), "export const store = { name: 'x' };");
-  const refused = async (address: string) => {
+  const getClearError = async (address: string) => {
     return (await cli("stores", "clear", "--store", address)).err.trimEnd();
   };
   const empty = `${dir}/empty.mjs`;
-  expect(await refused(`${empty}#x://y`)).toMatch(
+  expect(await getClearError(`${empty}#x://y`)).toMatch(
     /does not export a valid ServedKind as "store": `connect` is/,
   );
-  expect(await refused(`${dir}/none.ts#x://y`)).toMatch(
+  expect(await getClearError(`${dir}/none.ts#x://y`)).toMatch(
     /cannot find the module .*none\.ts; specify its/,
   );
 });

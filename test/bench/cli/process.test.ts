@@ -22,7 +22,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-interface Ended {
+interface ProcessResult {
   readonly exit: number | null;
   readonly out: string;
   readonly err: string;
@@ -31,7 +31,7 @@ interface Ended {
 type Kill = (signal?: NodeJS.Signals) => void;
 
 /** Runs the program, and calls `onError` with all of standard error so far whenever it grows. */
-function run(argv: string[], onError: (err: string, kill: Kill) => void): Promise<Ended> {
+function run(argv: string[], onError: (err: string, kill: Kill) => void): Promise<ProcessResult> {
   return new Promise((resolve, reject) => {
     const child = spawn(process.execPath, [MAIN, ...argv], { cwd: dir });
     let out = "";
@@ -51,22 +51,22 @@ function run(argv: string[], onError: (err: string, kill: Kill) => void): Promis
 test.runIf(canLimitMemory())(
   "ycsb runs within its memory limit, or reports that it exceeded it (needs control groups)",
   async () => {
-    const words = ["ycsb", "run", "--engine", "null", "--preset", "workloadc", "--json"];
+    const args = ["ycsb", "run", "--engine", "null", "--preset", "workloadc", "--json"];
     const sizes = ["-p", "recordcount=10", "-p", "operationcount=10", "--memory"];
-    const { out, err } = await run([...words, ...sizes, "1GiB"], () => {});
+    const { out, err } = await run([...args, ...sizes, "1GiB"], () => {});
     expect(resultSchema.parse(JSON.parse(out)).rows[0], err).toMatchObject({
       memoryBytes: 2 ** 30,
     });
-    const ended = await run([...words, ...sizes, "20MiB"], () => {});
-    expect(ended).toMatchObject({ exit: 70, out: "" });
-    expect(ended.err).toContain("exceeded its memory limit of 20 MiB; raise the limit");
+    const outcome = await run([...args, ...sizes, "20MiB"], () => {});
+    expect(outcome).toMatchObject({ exit: 70, out: "" });
+    expect(outcome.err).toContain("exceeded its memory limit of 20 MiB; raise the limit");
   },
 );
 
 describe("Ctrl-C", () => {
   test("prints the rows so far as partial, exits with 130 and removes the data", async () => {
     let sent = false;
-    const ended = await run(
+    const outcome = await run(
       ["engines", "--engines", "hashlog", ...ENDLESS, "--json"],
       (err, kill) => {
         if (sent || !err.includes("hashlog readrandom ...")) return;
@@ -74,11 +74,11 @@ describe("Ctrl-C", () => {
         kill();
       },
     );
-    expect(ended.exit).toBe(130);
-    const result = resultSchema.parse(JSON.parse(ended.out));
+    expect(outcome.exit).toBe(130);
+    const result = resultSchema.parse(JSON.parse(outcome.out));
     expect(result.partial).toBe(true);
     for (const row of result.rows) expect(row.partial).toBe(true);
-    expect(ended.err).toContain("interrupted: the result is partial");
+    expect(outcome.err).toContain("interrupted: the result is partial");
     expect(fs.readdirSync(dir)).toEqual([]);
   });
 
@@ -86,7 +86,7 @@ describe("Ctrl-C", () => {
     let sent = false;
     const workload = ["--preset", "workloadc", "-p", "recordcount=100", "-p", "operationcount=0"];
     const status = ["-s", "-p", "status.interval=1", "--json"];
-    const ended = await run(
+    const outcome = await run(
       ["ycsb", "run", "--engine", "null", ...workload, ...status],
       (err, kill) => {
         if (sent || !err.includes("current ops/sec")) return;
@@ -94,22 +94,22 @@ describe("Ctrl-C", () => {
         kill();
       },
     );
-    expect(ended.exit).toBe(130);
-    const result = resultSchema.parse(JSON.parse(ended.out));
+    expect(outcome.exit).toBe(130);
+    const result = resultSchema.parse(JSON.parse(outcome.out));
     expect(result.partial).toBe(true);
     expect(result.rows[0]!.operations).toBeGreaterThan(0);
   });
 
   test("makes doctor report its checks so far, and leave no files", async () => {
     let sent = false;
-    const ended = await run(["doctor", "--json"], (err, kill) => {
+    const outcome = await run(["doctor", "--json"], (err, kill) => {
       if (sent || !err.includes("measuring disk sync latency")) return;
       sent = true;
       kill();
     });
-    checkOutput(["doctor", "--json"], ended.out);
-    expect(ended.exit).toBe(130);
-    const { partial, fit, checks } = JSON.parse(ended.out);
+    checkOutput(["doctor", "--json"], outcome.out);
+    expect(outcome.exit).toBe(130);
+    const { partial, fit, checks } = JSON.parse(outcome.out);
     expect({ partial, fit }).toEqual({ partial: true, fit: false });
     expect(checks).toContainEqual(expect.objectContaining({ name: "CPU noise", state: "unknown" }));
     expect(fs.readdirSync(dir)).toEqual([]);
@@ -120,7 +120,7 @@ describe("Ctrl-C", () => {
     // is not saved.
     const status = ["--warmup", "0", "--stats-interval-seconds", "0.1"];
     let sent = false;
-    const ended = await run(
+    const outcome = await run(
       ["engines", "--engines", "memory", ...ENDLESS, ...status, "--out", "report"],
       (err, kill) => {
         if (sent || !err.includes("since the start")) return;
@@ -130,7 +130,7 @@ describe("Ctrl-C", () => {
         kill("SIGINT");
       },
     );
-    expect(ended.exit).toBe(130);
+    expect(outcome.exit).toBe(130);
     const report = path.join(dir, "report");
     const text = fs.readFileSync(path.join(report, "result.json"), "utf8");
     expect(resultSchema.parse(JSON.parse(text)).partial).toBe(true);
@@ -143,13 +143,13 @@ describe("Ctrl-C", () => {
     fs.writeFileSync(file, "{engine: memory, workload: {name: workloadc, time: 1000s}}");
     const switches = ["--allow-code", "--with-code", "--histories"];
     let sent = false;
-    const ended = await run(["run", file, ...switches, "--out", "long"], (err, kill) => {
+    const outcome = await run(["run", file, ...switches, "--out", "long"], (err, kill) => {
       if (sent || !err.includes("[1/1] memory workloadc ...")) return;
       sent = true;
       kill();
     });
-    expect(ended.exit).toBe(130);
-    expect(ended.err).toContain(`run ${file} --out long ${switches.join(" ")}\n`);
+    expect(outcome.exit).toBe(130);
+    expect(outcome.err).toContain(`run ${file} --out long ${switches.join(" ")}\n`);
     fs.rmSync(file);
     fs.rmSync(path.join(dir, "long"), { recursive: true });
   });
@@ -172,12 +172,15 @@ describe("Ctrl-C", () => {
            return engine;
          } };`,
     );
-    const ended = await run(["engines", "--engines", stuck, ...ENDLESS, "--json"], (err, kill) => {
-      if (err.includes("tick")) kill();
-    });
-    expect(ended.exit).toBe(130);
-    expect(ended.out).toBe("");
-    expect(ended.err.match(/finishing the current step/g)).toHaveLength(1);
+    const outcome = await run(
+      ["engines", "--engines", stuck, ...ENDLESS, "--json"],
+      (err, kill) => {
+        if (err.includes("tick")) kill();
+      },
+    );
+    expect(outcome.exit).toBe(130);
+    expect(outcome.out).toBe("");
+    expect(outcome.err.match(/finishing the current step/g)).toHaveLength(1);
     expect(fs.readdirSync(dir)).toEqual(["stuck.mjs"]);
     fs.rmSync(stuck);
   });
@@ -256,12 +259,17 @@ describe("check-history", () => {
     fs.writeFileSync(quick, event(0, "invoke", "put", 1));
     // This history is slow to check: many writes with unknown outcomes, a read of each, and finally
     // a read of a value that was never written.
-    const calls = Array.from({ length: 40 }, (_, i) => event(i, "invoke", "put", i));
-    const asked = Array.from({ length: 40 }, (_, i) => event(100 + i, "invoke", "get", null));
-    const answered = Array.from({ length: 40 }, (_, i) => event(100 + i, "ok", "get", i));
-    const never = [event(200, "invoke", "get", null), event(200, "ok", "get", "never")];
+    const writes = Array.from({ length: 40 }, (_, i) => event(i, "invoke", "put", i));
+    const readInvocations = Array.from({ length: 40 }, (_, i) =>
+      event(100 + i, "invoke", "get", null),
+    );
+    const readCompletions = Array.from({ length: 40 }, (_, i) => event(100 + i, "ok", "get", i));
+    const impossibleRead = [event(200, "invoke", "get", null), event(200, "ok", "get", "never")];
     const slow = path.join(dir, "slow.jsonl");
-    fs.writeFileSync(slow, [...calls, ...asked, ...answered, ...never].join("\n"));
+    fs.writeFileSync(
+      slow,
+      [...writes, ...readInvocations, ...readCompletions, ...impossibleRead].join("\n"),
+    );
     const flags = ["--model", "register", "--format", "jsonl", "--max-states", "1e12"];
     const child = spawn(process.execPath, [MAIN, "check-history", quick, slow, ...flags], {
       cwd: dir,

@@ -13,7 +13,7 @@ import { cli, fakeCli, inProcessCli } from "./run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-repeatable-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-function resultIn(out: string): Result {
+function readResult(out: string): Result {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")) as Result;
 }
 
@@ -22,11 +22,11 @@ function resultIn(out: string): Result {
  * folder.
  */
 function copyWithFlags(out: string, name: string, flags: object): string {
-  const result = resultIn(out);
-  const [[verb, given]] = Object.entries(result.experiment!) as [[string, object]];
+  const result = readResult(out);
+  const [[commandName, originalFlags]] = Object.entries(result.experiment!) as [[string, object]];
   const folder = path.join(dir, name);
   fs.mkdirSync(folder);
-  const experiment = { [verb]: { ...given, ...flags } };
+  const experiment = { [commandName]: { ...originalFlags, ...flags } };
   fs.writeFileSync(path.join(folder, "result.json"), JSON.stringify({ ...result, experiment }));
   return folder;
 }
@@ -37,18 +37,18 @@ const ENGINES = ["engines", "--suite", "ycsb", "--benchmarks", "workloadc", "--e
 test.each([
   ["quorum", ["quorum", "--n", "2", "--records", "100", "--operations", "500"]],
   ["engines", [...ENGINES, "memory,null", "--dir", dir, ...SIZES]],
-])("the result of %s records the complete command, which run repeats", async (name, words) => {
+])("the result of %s records the complete command, which run repeats", async (name, args) => {
   const [first, again] = [path.join(dir, name), path.join(dir, `${name}-again`)];
-  expect(await inProcessCli(...words, "--out", first)).toMatchObject({ exit: 0 });
+  expect(await inProcessCli(...args, "--out", first)).toMatchObject({ exit: 0 });
   expect(await inProcessCli("run", first, "--out", again)).toMatchObject({ exit: 0 });
-  const [one, other] = [resultIn(first), resultIn(again)];
-  expect(one.experiment).toMatchObject({ [name]: { seed: "1", clients: expect.any(String) } });
-  expect(other.experiment).toEqual(one.experiment);
-  const plansOf = ({ rows }: Result) =>
+  const [original, other] = [readResult(first), readResult(again)];
+  expect(original.experiment).toMatchObject({ [name]: { seed: "1", clients: expect.any(String) } });
+  expect(other.experiment).toEqual(original.experiment);
+  const listPlans = ({ rows }: Result) =>
     rows.map(({ engine, benchmark, records, operations, valueBytes, cacheBytes, cluster }) => {
       return { engine, benchmark, records, operations, valueBytes, cacheBytes, cluster };
     });
-  expect(plansOf(other)).toEqual(plansOf(one));
+  expect(listPlans(other)).toEqual(listPlans(original));
 });
 
 test("a rerun of ycsb run reloads the records, and ignores the result's output paths", async () => {
@@ -58,24 +58,24 @@ test("a rerun of ycsb run reloads the records, and ignores the result's output p
   await cli("ycsb", "load", ...store, ...sizes);
   expect(await cli("ycsb", "run", ...store, ...sizes, "--out", first)).toMatchObject({ exit: 0 });
   fs.rmSync(path.join(dir, "records"), { recursive: true });
-  const { p } = resultIn(first).experiment!["ycsb run"] as { readonly p: readonly string[] };
+  const { p } = readResult(first).experiment!["ycsb run"] as { readonly p: readonly string[] };
   const [elsewhere, file] = [path.join(dir, "elsewhere"), path.join(dir, "results.txt")];
   const writing = copyWithFlags(first, "writing", {
     dir: elsewhere,
     p: [...p, `exportfile=${file}`],
   });
-  const ran = await cli("run", writing, "--out", again, "--json");
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(JSON.parse(ran.out).rows).toMatchObject([{ benchmark: "workloada", operations: 200 }]);
+  const outcome = await cli("run", writing, "--out", again, "--json");
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(JSON.parse(outcome.out).rows).toMatchObject([{ benchmark: "workloada", operations: 200 }]);
   expect([elsewhere, file].filter((each) => fs.existsSync(each))).toEqual([]);
 });
 
 test("a rerun needs permission for code and commands, and ignores stored addresses", async () => {
   const first = path.join(dir, "mine-first");
-  const mine = writeEngineVariant(dir, "mine", "{}");
-  const ran = await fakeCli(
+  const engineFile = writeEngineVariant(dir, "mine", "{}");
+  const outcome = await fakeCli(
     ...ENGINES,
-    mine,
+    engineFile,
     ...SIZES,
     "--dir",
     dir,
@@ -83,29 +83,29 @@ test("a rerun needs permission for code and commands, and ignores stored address
     "--out",
     first,
   );
-  expect(ran).toMatchObject({ exit: 0 });
-  fs.rmSync(mine);
+  expect(outcome).toMatchObject({ exit: 0 });
+  fs.rmSync(engineFile);
   const refused = await cli("run", first);
   expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
   expect(refused.out).toContain("memoryModule");
   const again = path.join(dir, "mine-again");
   expect(await cli("run", first, "--allow-code", "--out", again)).toMatchObject({ exit: 0 });
-  expect(resultIn(again).rows[0]!.engine).toBe("mine");
+  expect(readResult(again).rows[0]!.engine).toBe("mine");
 
   const plain = { engines: "memory" };
   // Nothing listens on this port, so no server is contacted even if the check fails.
-  const place = `127.0.0.1:${await findUnusedPort()}`;
+  const address = `127.0.0.1:${await findUnusedPort()}`;
   for (const [flags, reason] of [
     [{ engines: ["memory", "./hidden.mjs"] }, "would execute ./hidden.mjs; use --allow-code"],
     [{ engines: "memory,./hidden.mjs" }, "would execute ./hidden.mjs; use --allow-code"],
     [{ ...plain, rival: "touch it" }, "would run touch it: use --allow-commands"],
     [
-      { ...plain, store: `redis://me:secret@${place}` },
-      `measured redis://${place}, but ringbench does not connect`,
+      { ...plain, store: `redis://me:secret@${address}` },
+      `measured redis://${address}, but ringbench does not connect`,
     ],
   ] as const) {
     const other = copyWithFlags(again, `refused-${reason.length}-${flags.engines.length}`, flags);
-    const document = resultIn(other);
+    const document = readResult(other);
     fs.writeFileSync(path.join(other, "result.json"), JSON.stringify({ ...document, modules: [] }));
     const { exit, err } = await cli("run", other);
     expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
@@ -114,48 +114,48 @@ test("a rerun needs permission for code and commands, and ignores stored address
 
 test("a rerun uses the engine defaults that the result recorded", async () => {
   const out = path.join(dir, "defaults");
-  const words = [...ENGINES, "hashlog,memory", ...SIZES, "--dir", dir, "--out", out];
-  await fakeCli(...words, "--setting", "hashlog.autoMerge=true");
-  const { engineDefaults, ...result } = resultIn(out);
+  const args = [...ENGINES, "hashlog,memory", ...SIZES, "--dir", dir, "--out", out];
+  await fakeCli(...args, "--setting", "hashlog.autoMerge=true");
+  const { engineDefaults, ...result } = readResult(out);
   expect(engineDefaults).toMatchObject({ memory: { settings: { fileSizeBytes: 2 ** 30 } } });
-  const settingsAfter = async (settings: object, experiment: object) => {
+  const rerunWithDefaults = async (settings: object, experiment: object) => {
     const older = { memory: { cacheBytes: [2 ** 25], settings } };
     const file = path.join(dir, "older-defaults.json");
     fs.writeFileSync(file, JSON.stringify({ ...result, engineDefaults: older, experiment }));
-    const ran = await fakeCli(
+    const outcome = await fakeCli(
       "run",
       file,
       "--json",
       "--out",
       fs.mkdtempSync(path.join(dir, "again-")),
     );
-    const { config, rows } = JSON.parse(ran.out) as Result;
+    const { config, rows } = JSON.parse(outcome.out) as Result;
     return JSON.stringify([config.engineSettings, rows.map(({ engine }) => engine)]);
   };
   const part = { engine: ["hashlog", "memory"], workload: { name: "workloada", records: 50 } };
   for (const experiment of [result.experiment!, part]) {
-    const changed = await settingsAfter({ fileSizeBytes: 2 ** 20 }, experiment);
+    const changed = await rerunWithDefaults({ fileSizeBytes: 2 ** 20 }, experiment);
     expect(changed).toMatch(/fileSizeBytes\W+1048576/);
-    const same = await settingsAfter({ fileSizeBytes: 2 ** 30 }, experiment);
+    const same = await rerunWithDefaults({ fileSizeBytes: 2 ** 30 }, experiment);
     expect(same).not.toContain("fileSizeBytes");
   }
 });
 
 test("an old result without an experiment cannot be rerun", async () => {
   const older = path.join(dir, "older.json");
-  const { experiment: _, ...result } = resultIn(path.join(dir, "quorum"));
+  const { experiment: _, ...result } = readResult(path.join(dir, "quorum"));
   fs.writeFileSync(older, JSON.stringify(result));
   const { exit, err } = await cli("run", older);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("no experiment") });
 });
 
 test("a rerun of an experiment does not connect to the address in its result", async () => {
-  const place = `127.0.0.1:${await findUnusedPort()}`;
-  const experiment = { workload: "workloada", store: `redis://${place}` };
+  const address = `127.0.0.1:${await findUnusedPort()}`;
+  const experiment = { workload: "workloada", store: `redis://${address}` };
   const file = path.join(dir, "store.json");
-  const result = { ...resultIn(path.join(dir, "quorum")), experiment };
+  const result = { ...readResult(path.join(dir, "quorum")), experiment };
   fs.writeFileSync(file, JSON.stringify(result));
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "store"));
-  const reason = `measured redis://${place}, but ringbench does not connect to addresses stored in a result`;
+  const reason = `measured redis://${address}, but ringbench does not connect to addresses stored in a result`;
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });

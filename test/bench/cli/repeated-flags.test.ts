@@ -14,15 +14,15 @@ import { cli, fakeCli } from "./run-cli.ts";
 
 afterEach(() => vi.unstubAllEnvs());
 
-function recordingContext(notes: string[]): CliContext {
+function createRecordingContext(notes: string[]): CliContext {
   const warn = (line: string) => void notes.push(line);
   return { program: "ringbench", argv: [], warn } as unknown as CliContext;
 }
 
 function listLeaves(command: Command, names: readonly string[]): [string[], Command][] {
-  const own = [...names, command.name()];
-  if (command.commands.length === 0) return [[own, command]];
-  return command.commands.flatMap((child) => listLeaves(child, own));
+  const commandPath = [...names, command.name()];
+  if (command.commands.length === 0) return [[commandPath, command]];
+  return command.commands.flatMap((child) => listLeaves(child, commandPath));
 }
 
 /** Runs the real command line, but with actions that only record their flags. */
@@ -31,7 +31,7 @@ async function parse(...argv: string[]) {
   let flags: Record<string, unknown> = {};
   const { about, load } = COMMANDS[argv[0]!]!;
   const make = await load();
-  const makeIdle: typeof make = (context, done) => {
+  const makeWithoutActions: typeof make = (context, done) => {
     const top = make(context, done);
     for (const [, leaf] of listLeaves(top, [])) {
       leaf.action(() => {
@@ -40,32 +40,36 @@ async function parse(...argv: string[]) {
     }
     return top;
   };
-  const verbs: CommandTable = { [argv[0]!]: { about, load: async () => makeIdle } };
-  const exit = await main(argv, recordingContext(notes), verbs);
+  const commandTable: CommandTable = {
+    [argv[0]!]: { about, load: async () => makeWithoutActions },
+  };
+  const exit = await main(argv, createRecordingContext(notes), commandTable);
   expect(exit, notes.join("\n")).toBe(0);
   return { flags, notes };
 }
 
 /** The flags whose values form a set. An entry with a command name applies to that command only. */
-const SETS = [
+const SET_FLAGS = [
   ...["--engines", "--benchmarks", "--metrics", "--need", "--profiles", "--db-bench-cache"],
   ...["--cluster", "--agents", "--hosts", "--maker-of", "--only-faults", "--only-operations"],
   ...["quorum --dc", "cluster up --dc", "quorum --read-level", "quorum --write-level"],
 ];
 
-const tops = await Promise.all(
-  Object.values(COMMANDS).map(async ({ load }) => (await load())(recordingContext([]), () => {})),
+const topCommands = await Promise.all(
+  Object.values(COMMANDS).map(async ({ load }) =>
+    (await load())(createRecordingContext([]), () => {}),
+  ),
 );
-const commands = tops.flatMap((top) => listLeaves(top, []));
+const commands = topCommands.flatMap((top) => listLeaves(top, []));
 
-const spell = (option: Option) => option.long ?? option.short!;
+const getFlagName = (option: Option) => option.long ?? option.short!;
 
 test.each(commands)("every flag of %j can be given twice", async (names, command) => {
   const operands = command.registeredArguments.filter(({ required }) => required).map(() => "x");
   for (const option of command.options) {
-    const flag = spell(option);
+    const flag = getFlagName(option);
     const mandatory = command.options.filter((each) => each.mandatory && each !== option);
-    const start = [...names, ...operands, ...mandatory.flatMap((each) => [spell(each), "x"])];
+    const start = [...names, ...operands, ...mandatory.flatMap((each) => [getFlagName(each), "x"])];
     const takesValue = option.required || option.optional;
     const second = option.long === undefined ? [flag, "second"] : [`${flag}=second`];
     const twice = takesValue ? [flag, "first", ...second] : [flag, flag];
@@ -75,7 +79,7 @@ test.each(commands)("every flag of %j can be given twice", async (names, command
       expect(found).toEqual({ flag, value: !option.negate, notes: [] });
     } else if (option.parseArg !== undefined || option.variadic) {
       expect(found).toEqual({ flag, value: ["first", "second"], notes: [] });
-    } else if (SETS.includes(flag) || SETS.includes([...names, flag].join(" "))) {
+    } else if (SET_FLAGS.includes(flag) || SET_FLAGS.includes([...names, flag].join(" "))) {
       expect(found).toEqual({ flag, value: "first,second", notes: [] });
     } else {
       const note = `${flag} is given more than once; the last value, "second", replaces "first"`;
@@ -154,7 +158,7 @@ describe("the command that a gate measures", () => {
     const given =
       "engines --engines lsm --records 1 --cold --engines=./mine.ts --records 2 --new x";
     const settings = ["--setting", "lsm.a=1", "--setting", "lsm.b=2"];
-    const args = await resolveMeasuredArgs(recordingContext(notes), [
+    const args = await resolveMeasuredArgs(createRecordingContext(notes), [
       ...given.split(" "),
       ...settings,
     ]);
@@ -167,9 +171,9 @@ describe("the command that a gate measures", () => {
   test.each(["run --repeat=2 mine.yaml", "engines --records 1 --records"])(
     "is passed on unchanged if nothing can be merged: %s",
     async (line) => {
-      expect((await resolveMeasuredArgs(recordingContext([]), line.split(" "))).join(" ")).toBe(
-        line,
-      );
+      expect(
+        (await resolveMeasuredArgs(createRecordingContext([]), line.split(" "))).join(" "),
+      ).toBe(line);
     },
   );
 });

@@ -10,53 +10,53 @@ import { systemClock } from "../../../engines/storage/machine.ts";
 import { createFakeExecutor, executeInProcess } from "../../support/fake-executor.ts";
 import { checkOutput } from "./check-output.ts";
 
-export interface Said {
+export interface CliOutput {
   readonly out: string;
   readonly err: string;
 }
 
-export interface Ended extends Said {
+export interface CliOutcome extends CliOutput {
   readonly exit: Exit;
 }
 
-export function cli(...argv: string[]): Promise<Ended> {
+export function cli(...argv: string[]): Promise<CliOutcome> {
   return cliAs("ringbench", ...argv);
 }
 
 /** Runs the command line as if the user had invoked it by the name `program`. */
-export function cliAs(program: string, ...argv: string[]): Promise<Ended> {
-  return heardCli(() => {}, argv, program);
+export function cliAs(program: string, ...argv: string[]): Promise<CliOutcome> {
+  return runCliWithListener(() => {}, argv, program);
 }
 
 /** The parts of the context that a test may replace; see test/support/fake-executor.ts. */
-type Replaced = Partial<Pick<CliContext, "executeTrial" | "clock">>;
+type ContextOverrides = Partial<Pick<CliContext, "executeTrial" | "clock">>;
 
-export function cliWith(replaced: Replaced, ...argv: string[]): Promise<Ended> {
-  return heardCli(() => {}, argv, "ringbench", replaced);
+export function cliWith(overrides: ContextOverrides, ...argv: string[]): Promise<CliOutcome> {
+  return runCliWithListener(() => {}, argv, "ringbench", overrides);
 }
 
 /** For tests in which neither the store nor the measured values matter. */
-export function fakeCli(...argv: string[]): Promise<Ended> {
+export function fakeCli(...argv: string[]): Promise<CliOutcome> {
   const { executeTrial } = createFakeExecutor();
   return cliWith({ executeTrial }, ...argv);
 }
 
 /** For tests that need the real engine, but not its process. */
-export function inProcessCli(...argv: string[]): Promise<Ended> {
+export function inProcessCli(...argv: string[]): Promise<CliOutcome> {
   return cliWith({ executeTrial: executeInProcess }, ...argv);
 }
 
 /** Runs the command line, and passes all output so far to the listener whenever it grows. */
-export async function heardCli(
-  hear: (said: Said) => void,
+export async function runCliWithListener(
+  onOutput: (output: CliOutput) => void,
   argv: readonly string[],
   program = "ringbench",
-  { executeTrial, clock = systemClock }: Replaced = {},
-): Promise<Ended> {
-  const said = { out: "", err: "" };
-  const print = (where: keyof Said) => (text: string) => {
-    said[where] += text;
-    hear(said);
+  { executeTrial, clock = systemClock }: ContextOverrides = {},
+): Promise<CliOutcome> {
+  const output = { out: "", err: "" };
+  const print = (stream: keyof CliOutput) => (text: string) => {
+    output[stream] += text;
+    onOutput(output);
   };
   const write = print("err");
   const context: CliContext = {
@@ -71,6 +71,6 @@ export async function heardCli(
     warn: (line) => write(`ringbench: ${line}\n`),
   };
   const exit = await main(argv, context, COMMANDS);
-  checkOutput(argv, said.out);
-  return { exit, ...said };
+  checkOutput(argv, output.out);
+  return { exit, ...output };
 }

@@ -16,8 +16,8 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const context = { program: "ringbench", warn: () => {} } as unknown as CliContext;
 
 /** Loads the named command, and replaces its action with a no-op. */
-async function commandOf(verb: string): Promise<Command> {
-  const [first, second] = verb.split(" ");
+async function loadCommand(commandName: string): Promise<Command> {
+  const [first, second] = commandName.split(" ");
   const top = (await COMMANDS[first!]!.load())(context, () => {});
   new Command("ringbench").addCommand(top);
   const command = top.commands.find((each) => each.name() === second) ?? top;
@@ -27,20 +27,22 @@ async function commandOf(verb: string): Promise<Command> {
 /**
  * Parses the arguments, and returns the flags and operands that the command's action would receive.
  */
-async function givenTo(command: Command, words: readonly string[]) {
-  await command.parseAsync(words, { from: "user" });
+async function parseArgs(command: Command, args: readonly string[]) {
+  await command.parseAsync(args, { from: "user" });
   const { save: _, ...flags } = command.opts();
   return { flags, operands: command.processedArgs };
 }
 
 test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
   "every flag of %s survives a round trip through --save",
-  async (verb) => {
-    const command = await commandOf(verb);
+  async (commandName) => {
+    const command = await loadCommand(commandName);
     const outputs = ["--save", "--out", "--json", "--dir", "--keep", "--summary", "--junit"];
     outputs.push("--dry-run");
-    const asked = command.options.filter(({ long, hidden }) => !hidden && !outputs.includes(long!));
-    const words = asked.flatMap((option, i) => {
+    const savedOptions = command.options.filter(
+      ({ long, hidden }) => !hidden && !outputs.includes(long!),
+    );
+    const args = savedOptions.flatMap((option, i) => {
       const flag = option.long ?? option.short!;
       if (option.isBoolean()) return [flag];
       // The values cover a repeatable flag, a list, and a string that contains commas.
@@ -48,55 +50,59 @@ test.each(Object.keys(SAVED_COMMANDS) as (keyof typeof SAVED_COMMANDS)[])(
       const values = Array.isArray(option.defaultValue) ? texts : [texts[i % 2]!];
       return values.flatMap((value) => [flag, value]);
     });
-    const behind = command.registeredArguments.length === 0 ? [] : ["--", "engines"];
-    const file = path.join(dir, `${verb}.yaml`);
-    const given = await givenTo(command, [...words, "--save", file, ...behind]);
+    const operands = command.registeredArguments.length === 0 ? [] : ["--", "engines"];
+    const file = path.join(dir, `${commandName}.yaml`);
+    const original = await parseArgs(command, [...args, "--save", file, ...operands]);
     await saveCommand(context, command);
     const saved = SavedCommand.read(file)!;
-    expect(saved.commandName).toBe(verb);
-    const again = await commandOf(verb);
-    expect(await givenTo(again, saved.toArgs(again))).toEqual(given);
+    expect(saved.commandName).toBe(commandName);
+    const again = await loadCommand(commandName);
+    expect(await parseArgs(again, saved.toArgs(again))).toEqual(original);
   },
 );
 
-async function savedBy(verb: string, ...words: string[]): Promise<unknown> {
+async function saveAndRead(commandName: string, ...args: string[]): Promise<unknown> {
   const file = path.join(dir, "form.yaml");
   fs.rmSync(file, { force: true });
-  const command = await commandOf(verb);
-  await givenTo(command, [...words, "--save", file]);
+  const command = await loadCommand(commandName);
+  await parseArgs(command, [...args, "--save", file]);
   await saveCommand(context, command);
   return parse(fs.readFileSync(file, "utf8"));
 }
 
 test("a saved file uses the documented flag names, and omits outputs and passwords", async () => {
   const engines = ["--engines", "lsm,null", "--value-size", "400", "--max-time", "3", "--cold"];
-  expect(await savedBy("engines", ...engines, "--dir", "data", "--out", "mine", "--json")).toEqual({
+  expect(
+    await saveAndRead("engines", ...engines, "--dir", "data", "--out", "mine", "--json"),
+  ).toEqual({
     engines: { engines: ["lsm", null], value: 400, time: "3s", cold: true },
   });
   // --dry-run is not saved, because the file would then only ever print its plan.
-  expect(await savedBy("choose", "--data", "1GB", "--dry-run")).toEqual({
+  expect(await saveAndRead("choose", "--data", "1GB", "--dry-run")).toEqual({
     choose: { data: "1GB" },
   });
   const ycsb = ["--store", "redis://me:secret@host", "-p", "readproportion=1", "--dir", "data"];
-  expect(await savedBy("ycsb load", ...ycsb)).toEqual({
+  expect(await saveAndRead("ycsb load", ...ycsb)).toEqual({
     "ycsb load": { store: "redis://host", p: "readproportion=1", dir: "data" },
   });
 });
 
 test("a value of a repeatable flag is not split at commas", async () => {
   const store = "etcd://a:1,b:2";
-  expect(await savedBy("choose", "--store", store)).toEqual({ choose: { store } });
+  expect(await saveAndRead("choose", "--store", store)).toEqual({ choose: { store } });
   const both = ["--store", store, "--store", "redis://me:secret@c:3"];
-  expect(await savedBy("choose", ...both)).toEqual({ choose: { store: [store, "redis://c:3"] } });
+  expect(await saveAndRead("choose", ...both)).toEqual({
+    choose: { store: [store, "redis://c:3"] },
+  });
 });
 
 test("a flag overrides a setting that the file has under its old name", async () => {
   const file = path.join(dir, "earlier.yaml");
   fs.writeFileSync(file, "choose: {cacheBytes: 1MiB, clients: 4, scanLength: 7}\n");
-  const by = await commandOf("choose");
-  await givenTo(by, ["--cache", "2MiB"]);
-  const words = SavedCommand.read(file, by)!.toArgs(await commandOf("choose"));
-  expect(words.join(" ")).toBe("--cache 2MiB --clients 4 --scan-length 7");
+  const overriding = await loadCommand("choose");
+  await parseArgs(overriding, ["--cache", "2MiB"]);
+  const args = SavedCommand.read(file, overriding)!.toArgs(await loadCommand("choose"));
+  expect(args.join(" ")).toBe("--cache 2MiB --clients 4 --scan-length 7");
 });
 
 test.each([

@@ -10,12 +10,12 @@ import { cli, fakeCli } from "./run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-user-policy-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-const mine = path.join(dir, "mine.mjs");
+const policyFile = path.join(dir, "mine.mjs");
 const writePolicy = (runs: number) => {
   const policy = `{ name: "mine", runs: ${runs}, plan: () => undefined }`;
-  fs.writeFileSync(mine, `export const policy = ${policy};\n`);
+  fs.writeFileSync(policyFile, `export const policy = ${policy};\n`);
 };
-const resultIn = (out: string): Result => {
+const readResult = (out: string): Result => {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
 };
 
@@ -23,7 +23,10 @@ test("an experiment reruns only the runs whose policy was edited", async () => {
   writePolicy(4);
   const file = path.join(dir, "mine.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
-  fs.writeFileSync(file, `engine: {name: lsm, compaction: [leveled, ${mine}]}\n${workload}\n`);
+  fs.writeFileSync(
+    file,
+    `engine: {name: lsm, compaction: [leveled, ${policyFile}]}\n${workload}\n`,
+  );
   const run = () => fakeCli("run", file, "--out", path.join(dir, "edited"));
   expect(await run()).toMatchObject({ exit: 0 });
   expect((await run()).err).toContain("2 of them are already complete");
@@ -58,7 +61,7 @@ test("the imports of a policy count as its code, and are embedded in the result"
   expect(refused.out).toContain("RUNS = 5");
   const again = await cli("run", out, "--allow-code", "--out", `${out}-again`);
   expect(again.exit, again.err).toBe(edited.exit);
-  expect(resultIn(`${out}-again`).rows.map(({ operations }) => operations)).toEqual([50, 50]);
+  expect(readResult(`${out}-again`).rows.map(({ operations }) => operations)).toEqual([50, 50]);
 });
 
 const SIZES = ["--records", "50", "--operations", "50", "--benchmarks", "workloada"];
@@ -67,18 +70,20 @@ test("a policy that is embedded in a result runs only with --allow-code", async 
   writePolicy(4);
   const file = path.join(dir, "carried.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
-  fs.writeFileSync(file, `engine: {name: lsm, compaction: ${mine}}\n${workload}\n`);
-  const setting = ["--setting", `lsm.compaction=${mine}`];
-  for (const words of [
+  fs.writeFileSync(file, `engine: {name: lsm, compaction: ${policyFile}}\n${workload}\n`);
+  const setting = ["--setting", `lsm.compaction=${policyFile}`];
+  for (const args of [
     ["run", file],
     ["engines", "--suite", "ycsb", "--engines", "lsm", ...SIZES, ...setting],
   ]) {
     writePolicy(4);
-    const out = path.join(dir, `by-${words[0]}`);
-    expect(await fakeCli(...words, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
-    const { modules } = resultIn(out);
-    expect(modules).toMatchObject([{ path: mine, code: fs.readFileSync(mine, "utf8") }]);
-    fs.rmSync(mine);
+    const out = path.join(dir, `by-${args[0]}`);
+    expect(await fakeCli(...args, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
+    const { modules } = readResult(out);
+    expect(modules).toMatchObject([
+      { path: policyFile, code: fs.readFileSync(policyFile, "utf8") },
+    ]);
+    fs.rmSync(policyFile);
     const refused = await cli("run", out, "--out", `${out}-refused`);
     expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
     expect(refused.out).toContain('name: "mine"');

@@ -33,27 +33,33 @@ test.each(["random-tokens", "fixed-partitions"] as const)(
 );
 
 describe("a claim about a placement", () => {
-  const good = fixedPartitions(512);
+  const balanced = fixedPartitions(512);
   /** A faulty strategy that assigns the second node's partitions to the first node. */
-  const wrong: RingStrategy = {
-    ...good,
-    place: (...given) => {
-      const { tokens, owners } = good.place(...given);
+  const unbalanced: RingStrategy = {
+    ...balanced,
+    place: (...args) => {
+      const { tokens, owners } = balanced.place(...args);
       return { tokens, owners: owners.map((owner) => (owner === 1 ? 0 : owner)) };
     },
   };
 
   test.each([
-    ["holds", good],
-    ["fails", wrong],
+    ["holds", balanced],
+    ["fails", unbalanced],
   ])("%s, depending on whether the ring is balanced", (verdict, strategy) => {
     const rows = [1, 2].map((run) => {
       const settings = { strategy: "fixed-partitions", nodes: 64, tokens: 8, rings: 1 } as const;
-      const figures = computePlacement(settings, new Random(run), strategy);
-      return { engine: "computed", benchmark: "placement", target: "computed", run, figures };
+      const metrics = computePlacement(settings, new Random(run), strategy);
+      return {
+        engine: "computed",
+        benchmark: "placement",
+        target: "computed",
+        run,
+        figures: metrics,
+      };
     });
     const cells = groupIntoCells(rows as unknown as Row[]);
-    const [judged] = evaluateClaims([{ claim: "efficiency > 90 %" }], cells);
-    expect(judged!.verdict).toBe(verdict);
+    const [evaluated] = evaluateClaims([{ claim: "efficiency > 90 %" }], cells);
+    expect(evaluated!.verdict).toBe(verdict);
   });
 });

@@ -7,7 +7,7 @@ import {
 } from "../../../bench/db-bench/output.ts";
 import { BLOCK } from "./fake-db-bench.ts";
 
-function read(text: string): { reports: NativeReport[]; warnings: readonly string[] } {
+function parseOutput(text: string): { reports: NativeReport[]; warnings: readonly string[] } {
   const reports: NativeReport[] = [];
   const output = new DbBenchOutput((report) => reports.push(report));
   for (const line of text.split("\n")) output.parseLine(line);
@@ -16,7 +16,7 @@ function read(text: string): { reports: NativeReport[]; warnings: readonly strin
 
 describe("DbBenchOutput", () => {
   test("parses the throughput, the keys found, the histogram and the statistics", () => {
-    const { reports } = read(BLOCK.replaceAll("NAME", "readrandom  "));
+    const { reports } = parseOutput(BLOCK.replaceAll("NAME", "readrandom  "));
     expect(reports).toHaveLength(1);
     expect(reports[0]).toMatchObject({
       name: "readrandom",
@@ -46,7 +46,7 @@ describe("DbBenchOutput", () => {
         "( Gets:83 Puts:14 Seek:3, reads 79 in 86 found, avg size: 35 value, 300 scan)",
       "Interval stall: 00:00:0.000 H:M:S, 0.0 percent",
     ];
-    const { reports, warnings } = read(lines.join("\n"));
+    const { reports, warnings } = parseOutput(lines.join("\n"));
     expect(reports.map(({ name }) => name)).toEqual(["readwhilewriting", "mixgraph"]);
     expect(reports[0]).toMatchObject({ operations: 900, histograms: [], found: undefined });
     expect(reports[1]!.message).toMatch(/^Gets:83 .* scan$/);
@@ -71,13 +71,13 @@ describe("DbBenchOutput", () => {
   });
 
   test("reports nothing before the last line of the statistics", () => {
-    const cut = BLOCK.slice(0, BLOCK.indexOf("Interval stall"));
-    expect(read(cut).reports).toEqual([]);
+    const truncated = BLOCK.slice(0, BLOCK.indexOf("Interval stall"));
+    expect(parseOutput(truncated).reports).toEqual([]);
   });
 });
 
 describe("computeNativeLatency", () => {
-  const [histogram] = read(BLOCK.replaceAll("NAME", "x")).reports[0]!.histograms;
+  const [histogram] = parseOutput(BLOCK.replaceAll("NAME", "x")).reports[0]!.histograms;
 
   test("matches the percentiles that db_bench 7.8.3 printed for the same buckets", () => {
     const table = [
@@ -128,7 +128,7 @@ describe("computeNativeLatency", () => {
   });
 
   test("merges several histograms", () => {
-    const part = (count: number, from: number, to: number) => ({
+    const createHistogram = (count: number, from: number, to: number) => ({
       what: "op",
       count,
       average: to,
@@ -136,7 +136,11 @@ describe("computeNativeLatency", () => {
       max: to,
       buckets: [{ from, to, count }],
     });
-    const latency = computeNativeLatency([part(50, 1, 2), part(50, 1, 2), part(100, 10, 15)])!;
+    const latency = computeNativeLatency([
+      createHistogram(50, 1, 2),
+      createHistogram(50, 1, 2),
+      createHistogram(100, 10, 15),
+    ])!;
     expect(latency.mean).toBe(8500);
     expect(latency.p50).toBe(2000);
     expect(latency.p95).toBeCloseTo(14_500, 6);
@@ -144,25 +148,31 @@ describe("computeNativeLatency", () => {
 });
 
 describe("DbBenchProgress", () => {
-  const tick = (thread: number, operations: number, all: number, seconds: number, since: number) =>
+  const formatTick = (
+    thread: number,
+    operations: number,
+    all: number,
+    seconds: number,
+    since: number,
+  ) =>
     `2026/01/01-00:00:00  ... thread ${thread}: (${operations},${all}) ops and ` +
     `(${operations / seconds}.0,1.0) ops/second in (${seconds}.000000,${since}.000000) seconds`;
 
   test("reports one thread's progress, and puts the remainder in a last interval", () => {
-    const ticks = new DbBenchProgress(1, 1000);
-    expect(ticks.parseLine("... finished 100 ops")).toBeUndefined();
-    expect(ticks.parseLine(tick(0, 300, 300, 1, 1))).toEqual({
+    const progress = new DbBenchProgress(1, 1000);
+    expect(progress.parseLine("... finished 100 ops")).toBeUndefined();
+    expect(progress.parseLine(formatTick(0, 300, 300, 1, 1))).toEqual({
       finished: 300,
       total: 1000,
       elapsedNs: 1e9,
       opsPerSec: 300,
     });
-    expect(ticks.parseLine(tick(0, 400, 700, 2, 3))).toMatchObject({
+    expect(progress.parseLine(formatTick(0, 400, 700, 2, 3))).toMatchObject({
       finished: 700,
       opsPerSec: 200,
     });
     const rest = { warmup: false, errors: 0 };
-    expect(ticks.finishIntervals(1000, 3.5)).toEqual([
+    expect(progress.finishIntervals(1000, 3.5)).toEqual([
       { startMs: 0, durationMs: 1000, operations: 300, ...rest },
       { startMs: 1000, durationMs: 2000, operations: 400, ...rest },
       { startMs: 3000, durationMs: 500, operations: 300, ...rest },
@@ -170,21 +180,21 @@ describe("DbBenchProgress", () => {
   });
 
   test("sums the threads, and ignores an extra background writer thread", () => {
-    const ticks = new DbBenchProgress(2, 1000);
-    ticks.parseLine(tick(0, 100, 100, 1, 1));
-    expect(ticks.parseLine(tick(1, 200, 200, 1, 1))).toMatchObject({
+    const progress = new DbBenchProgress(2, 1000);
+    progress.parseLine(formatTick(0, 100, 100, 1, 1));
+    expect(progress.parseLine(formatTick(1, 200, 200, 1, 1))).toMatchObject({
       finished: 300,
       opsPerSec: 300,
     });
-    expect(ticks.parseLine(tick(2, 900, 900, 1, 1))).toBeUndefined();
-    expect(ticks.finishIntervals(1000, 3)).toEqual([]);
+    expect(progress.parseLine(formatTick(2, 900, 900, 1, 1))).toBeUndefined();
+    expect(progress.finishIntervals(1000, 3)).toEqual([]);
   });
 });
 
 test("buckets without percentages, as the rivals print them, give the same percentiles", () => {
   const block = BLOCK.replaceAll("NAME", "readrandom");
   const bare = block.replaceAll(/(\] +\d+) .*/g, "$1");
-  const [usual, rival] = [block, bare].map((text) => read(text).reports[0]!.histograms);
+  const [usual, rival] = [block, bare].map((text) => parseOutput(text).reports[0]!.histograms);
   expect(bare).not.toBe(block);
   expect(computeNativeLatency(rival!)).toEqual(computeNativeLatency(usual!));
 });

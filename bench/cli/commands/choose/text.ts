@@ -47,8 +47,9 @@ function describeConfidence(choice: Choice): [engines: string, confidence: strin
     return ["none", rows.some(mayMeetRequirements) ? "undecided" : "conclusive"];
   const labels = (names: readonly string[]) => names.map((name) => formatEngineLabel(name, rows));
   const engines = joinWithConjunction(labels(answer.engines), "or");
-  const rivals = findRivalEngines(choice, best);
-  if (rivals.length > 0) return [engines, `${joinWithConjunction(labels(rivals))} may be as fast`];
+  const contenders = findRivalEngines(choice, best);
+  if (contenders.length > 0)
+    return [engines, `${joinWithConjunction(labels(contenders))} may be as fast`];
   return [engines, rows.length === 1 ? "only engine measured" : "conclusive"];
 }
 

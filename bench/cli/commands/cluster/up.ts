@@ -116,7 +116,7 @@ export function createClusterUpCommand(context: CliContext, done: (exit: Exit) =
  * Builds the cluster configuration from the flags. Throws UsageError, or ClusterError with the code
  * CLUSTER_SETTINGS.
  */
-function parseClusterShape(flags: UpFlags): ProcessClusterLayout {
+function parseClusterLayout(flags: UpFlags): ProcessClusterLayout {
   const nodes = parseNodesPerCentre(flags);
   const smallestCentreSize = Math.min(...Object.values(nodes));
   const n =
@@ -143,14 +143,14 @@ function parseClusterShape(flags: UpFlags): ProcessClusterLayout {
 }
 
 async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
-  const shape = parseClusterShape(flags);
+  const layout = parseClusterLayout(flags);
   const lock = await lockPorts(context.timer, () => {
     context.warn(
       "another cluster is starting on this machine: waiting until it has bound its ports",
     );
   });
   try {
-    return await serve(context, flags, shape, lock);
+    return await serve(context, flags, layout, lock);
   } finally {
     lock.release();
   }
@@ -162,7 +162,7 @@ async function runCluster(context: CliContext, flags: UpFlags): Promise<Exit> {
 async function serve(
   context: CliContext,
   flags: UpFlags,
-  shape: ProcessClusterLayout,
+  layout: ProcessClusterLayout,
   lock: FolderLock,
 ): Promise<Exit> {
   const { dir } = flags;
@@ -172,9 +172,9 @@ async function serve(
     if (fs.existsSync(path.join(dir, MARKER_NAME))) {
       throw new UsageError(`${dir} already holds an engine's store: choose another folder`);
     }
-    checkNodeEngine(await loadEngine(shape.engine));
+    checkNodeEngine(await loadEngine(layout.engine));
   }
-  await createClusterFolder(dir, shape);
+  await createClusterFolder(dir, layout);
   const running = readNodeList(dir).find(({ id }) => findNodePid(dir, id) !== undefined);
   if (running !== undefined) {
     const advice = `stop them with \`${context.program} cluster down --dir ${quoteShellArg(dir)}\``;
@@ -182,17 +182,17 @@ async function serve(
   }
   const ports = readNodeList(dir).map(({ address }) => parsePort(address));
   if (isNew) {
-    if (ports.some((port, i) => port !== shape.port + i)) {
-      const problem = `some ports from ${shape.port} upwards are in use`;
+    if (ports.some((port, i) => port !== layout.port + i)) {
+      const problem = `some ports from ${layout.port} upwards are in use`;
       context.warn(`${problem}: using ports ${ports.join(", ")}`);
     }
-  } else if (shape.isPortFixed && ports[0] !== shape.port) await movePorts(dir, shape.port);
+  } else if (layout.isPortFixed && ports[0] !== layout.port) await movePorts(dir, layout.port);
   else await checkPorts(dir);
   setStopped(dir, false);
   const warn = (): void => context.warn("stopping all nodes");
   const interrupt = new Interrupt({ warn, clock: context.clock });
   const sleep = createSleepFunction(context);
-  const wires = await openDelayProxies(dir, { ...context, random: new Random(1) });
+  const delayProxies = await openDelayProxies(dir, { ...context, random: new Random(1) });
   try {
     const started = await Promise.all(
       readNodeList(dir).map(({ id }) => {
@@ -209,7 +209,7 @@ async function serve(
     if (shouldClearFolder) {
       for (const name of fs.readdirSync(dir)) fs.rmSync(path.join(dir, name), { recursive: true });
     }
-    await Promise.all(wires.map((wire) => wire.close()));
+    await Promise.all(delayProxies.map((proxy) => proxy.close()));
     interrupt.close();
   }
   return Exit.ok;

@@ -8,11 +8,15 @@ import {
   type QuorumRequirements,
 } from "../../../methods/quorum/advice.ts";
 import { formatQuorumName } from "../../../methods/quorum/answer.ts";
-import { type Findings, hasRequirements, nameQuestion } from "../../../methods/quorum/findings.ts";
+import {
+  type Findings,
+  formatQuestionLabel,
+  hasRequirements,
+} from "../../../methods/quorum/findings.ts";
 import { formatPartialSweep, formatSweep, QUORUM_HINT } from "./table.ts";
 
 export function formatAnswer({ question, survey, warnings, advice, answer }: Findings): string {
-  const name = nameQuestion(question);
+  const name = formatQuestionLabel(question);
   const text =
     advice === undefined
       ? formatPartialSweep(survey.summarize(true), survey.settings)

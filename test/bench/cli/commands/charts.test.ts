@@ -9,7 +9,7 @@ import { cli } from "../run-cli.ts";
 const home = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-charts-"));
 afterAll(() => fs.rmSync(home, { recursive: true }));
 
-function resultIn(dir: string, result: Result): string {
+function writeResultFile(dir: string, result: Result): string {
   const file = path.join(dir, "result.json");
   fs.writeFileSync(file, JSON.stringify(result));
   return file;
@@ -27,7 +27,7 @@ const SWEEP = makeResult(
 test("each chart is written as an SVG with text, a PDF and a CSV of its points", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const out = path.join(dir, "paper");
-  const file = resultIn(dir, SWEEP);
+  const file = writeResultFile(dir, SWEEP);
   const { exit, out: printed } = await cli("charts", file, "--out", out, "--width", "60mm");
   expect(exit).toBe(0);
   const written = fs.readdirSync(out).map((name) => path.join(out, name));
@@ -44,22 +44,28 @@ test("each chart is written as an SVG with text, a PDF and a CSV of its points",
 
 test("--figure selects another metric, and suggests a name for a misspelt one", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
-  const file = resultIn(dir, SWEEP);
-  const asked = ["charts", file, "--out", path.join(dir, "paper"), "--figure"];
-  expect(await cli(...asked, "Peak memory", "--json")).toMatchObject({ exit: 0 });
-  const names = ["csv", "pdf", "svg"].map((ending) => `sweep-1-peak-memory.${ending}`);
+  const file = writeResultFile(dir, SWEEP);
+  const args = ["charts", file, "--out", path.join(dir, "paper"), "--figure"];
+  expect(await cli(...args, "Peak memory", "--json")).toMatchObject({ exit: 0 });
+  const names = ["csv", "pdf", "svg"].map((extension) => `sweep-1-peak-memory.${extension}`);
   expect(fs.readdirSync(path.join(dir, "paper")).toSorted()).toEqual(names);
   const points = fs.readFileSync(path.join(dir, "paper", names[0]!), "utf8");
   expect(points).toContain("hashlog,64,209715000,");
-  const { exit, err } = await cli(...asked, "Peak memry");
+  const { exit, err } = await cli(...args, "Peak memry");
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("Peak memory") });
 });
 
 /** Writes the charts of the rows, and returns a function that reads one of the output files. */
-async function draw(rows: readonly Row[], ...args: string[]) {
+async function writeCharts(rows: readonly Row[], ...args: string[]) {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const out = path.join(dir, "paper");
-  const { exit } = await cli("charts", resultIn(dir, makeResult(rows)), "--out", out, ...args);
+  const { exit } = await cli(
+    "charts",
+    writeResultFile(dir, makeResult(rows)),
+    "--out",
+    out,
+    ...args,
+  );
   expect(exit).toBe(0);
   return (name: string) => fs.readFileSync(path.join(out, name), "utf8");
 }
@@ -70,9 +76,9 @@ test.each([
   ["memory", "sweep-1-memory.csv", "hashlog,64,209715000,"],
   ["stats.own", "sweep-1-stats-own.csv", "hashlog,64,5,"],
 ])("--figure %s selects its metric", async (name, file, line) => {
-  const more = { settled: { ms: 1, opsPerSec: 7 }, stats: { own: 5 } };
-  const read = await draw(
-    SWEEP.rows.map((row) => ({ ...row, ...more })),
+  const extraFields = { settled: { ms: 1, opsPerSec: 7 }, stats: { own: 5 } };
+  const read = await writeCharts(
+    SWEEP.rows.map((row) => ({ ...row, ...extraFields })),
     "--figure",
     name,
   );
@@ -82,16 +88,16 @@ test.each([
 test("an unusable point is marked in the SVG and the CSV, for affected metrics only", async () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
   const rows = SWEEP.rows.map((row, i) => (i === 0 ? { ...row, stats } : row));
-  const read = await draw(rows, "--figure", "writeAmplification");
+  const read = await writeCharts(rows, "--figure", "writeAmplification");
   expect(read("sweep-1-writeamplification.svg")).toContain("(×: compactions behind)");
   const lines = read("sweep-1-writeamplification.csv").split("\n");
   expect(lines.filter((line) => line.endsWith(",compactions were behind"))).toEqual([lines[1]]);
-  expect((await draw(rows, "--figure", "ops"))("sweep-1-ops.csv")).not.toContain("behind");
+  expect((await writeCharts(rows, "--figure", "ops"))("sweep-1-ops.csv")).not.toContain("behind");
 });
 
 test("without a sweep a metric is drawn as bars, and unusable ones are marked", async () => {
   const blind = makeRow({ engine: "blind", over: { incomparable: "it found 0 keys" } });
-  const read = await draw([makeRow(), blind], "--figure", "p99", "--width", "178mm");
+  const read = await writeCharts([makeRow(), blind], "--figure", "p99", "--width", "178mm");
   expect(read("set-1-bars-p99.svg")).toContain("blind (not comparable)");
   expect(read("set-1-bars-p99.csv")).toMatch(
     /\nhashlog,[\d.,]+\nblind,[\d.,]+not comparable: it found 0 keys\n/,
@@ -101,7 +107,7 @@ test("without a sweep a metric is drawn as bars, and unusable ones are marked", 
 test("a result without measurements is rejected, because it has no charts", async () => {
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const failed = makeRow({ over: { failure: "ENGINE_IO: broken", operations: 0 } });
-  const file = resultIn(dir, makeResult([failed]));
+  const file = writeResultFile(dir, makeResult([failed]));
   const { exit, err } = await cli("charts", file, "--out", path.join(dir, "paper"));
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("has no charts") });
   expect(fs.existsSync(path.join(dir, "paper"))).toBe(false);
@@ -111,6 +117,6 @@ test("a name that looks like a spreadsheet formula is escaped in a chart's CSV",
   const dir = fs.mkdtempSync(path.join(home, "case-"));
   const rows = SWEEP.rows.map((row) => ({ ...row, engine: "=cmd()" }));
   const out = path.join(dir, "paper");
-  await cli("charts", resultIn(dir, { ...SWEEP, rows }), "--out", out);
+  await cli("charts", writeResultFile(dir, { ...SWEEP, rows }), "--out", out);
   expect(fs.readFileSync(path.join(out, "sweep-1.csv"), "utf8")).toContain("\n'=cmd(),64,");
 });

@@ -13,13 +13,13 @@ afterAll(() => {
 });
 
 function file(name: string, text: string): string {
-  const full = path.join(dir, name);
-  fs.writeFileSync(full, text);
-  return full;
+  const filePath = path.join(dir, name);
+  fs.writeFileSync(filePath, text);
+  return filePath;
 }
 
 /** Returns an EDN history in which process 0 writes 1, and then process 1 reads `value`. */
-const readsAfterWrite = (value: string) => `
+const buildReadAfterWrite = (value: string) => `
 [{:process 0 :type :invoke :f :write :value 1}
  {:process 0 :type :ok :f :write :value 1}
  {:process 1 :type :invoke :f :read :value nil}
@@ -30,7 +30,7 @@ describe("check-history", () => {
   test("prints a JSON document for one file, and exits with 0 or 1 by verdict", async () => {
     const good = await cli(
       "check-history",
-      file("good.edn", readsAfterWrite("1")),
+      file("good.edn", buildReadAfterWrite("1")),
       ...FLAGS,
       "--json",
     );
@@ -40,7 +40,7 @@ describe("check-history", () => {
     expect(document.milliseconds).toBeGreaterThanOrEqual(0);
     const bad = await cli(
       "check-history",
-      file("bad.edn", readsAfterWrite("nil")),
+      file("bad.edn", buildReadAfterWrite("nil")),
       ...FLAGS,
       "--json",
     );
@@ -53,7 +53,10 @@ describe("check-history", () => {
   });
 
   test("lists the results of several files in order, and exits with 1 on a violation", async () => {
-    const files = [file("a.edn", readsAfterWrite("1")), file("b.edn", readsAfterWrite("2"))];
+    const files = [
+      file("a.edn", buildReadAfterWrite("1")),
+      file("b.edn", buildReadAfterWrite("2")),
+    ];
     const { exit, out } = await cli("check-history", ...files, ...FLAGS, "--json");
     expect(exit).toBe(1);
     expect(JSON.parse(out).results).toMatchObject([
@@ -63,13 +66,13 @@ describe("check-history", () => {
   });
 
   test("still reports the verdicts of the other files when a file is invalid", async () => {
-    const good = file("good2.edn", readsAfterWrite("1"));
+    const good = file("good2.edn", buildReadAfterWrite("1"));
     const files = [good, file("none.edn", "[1]"), path.join(dir, "nowhere"), good];
     const { exit, out, err } = await cli("check-history", ...files, ...FLAGS, "--json");
     expect(exit).toBe(64);
     const { results, refused, partial } = JSON.parse(out);
     expect(results).toHaveLength(2);
-    expect(refused.map((it: { file: string }) => it.file)).toEqual(files.slice(1, 3));
+    expect(refused.map((entry: { file: string }) => entry.file)).toEqual(files.slice(1, 3));
     expect(partial).toBeUndefined();
     expect(err.trim().split("\n")).toHaveLength(2);
     const text = await cli("check-history", ...files, ...FLAGS);
@@ -78,7 +81,7 @@ describe("check-history", () => {
   });
 
   test("infers the format from the file extension", async () => {
-    const name = file("named.edn", readsAfterWrite("1"));
+    const name = file("named.edn", buildReadAfterWrite("1"));
     expect(await cli("check-history", name, "--model", "register")).toMatchObject({ exit: 0 });
     const event = { process: 0, f: "read", value: null };
     const events = ["invoke", "ok"].map((type) => ({ ...event, type }));
@@ -89,7 +92,7 @@ describe("check-history", () => {
 
   test("suggests the right --format when the content looks like another format", async () => {
     const flags = ["--model", "register", "--format"];
-    const name = file("other.edn", readsAfterWrite("1"));
+    const name = file("other.edn", buildReadAfterWrite("1"));
     expect((await cli("check-history", name, ...flags, "jsonl")).err).toContain("--format edn?");
     const log = file("other.log", "INFO  jepsen.util - 0 :invoke :read nil\n");
     expect((await cli("check-history", log, ...flags, "edn")).err).toContain("jepsen-log?");
@@ -107,19 +110,27 @@ describe("check-history", () => {
   });
 
   test("--initial sets the initial value of every object, in the syntax of the file", async () => {
-    const read = (value: string) =>
+    const buildRead = (value: string) =>
       `{:process 0 :type :invoke :f :read} {:process 0 :type :ok :f :read :value ${value}}`;
-    const judged = async (value: string, ...flags: string[]) =>
-      await cli("check-history", file("initial.edn", read(value)), ...FLAGS, "--initial", ...flags);
-    expect((await judged("0", "0")).exit).toBe(0);
-    expect((await judged("1", "0")).exit).toBe(1);
-    expect((await judged('"a"', '"a"')).exit).toBe(0);
-    expect((await judged(":a", ":a")).exit).toBe(0);
-    expect((await judged("nil", "nil")).exit).toBe(0);
-    const quotes = await judged('"0"', "0");
+    const checkWithInitial = async (value: string, ...flags: string[]) =>
+      await cli(
+        "check-history",
+        file("initial.edn", buildRead(value)),
+        ...FLAGS,
+        "--initial",
+        ...flags,
+      );
+    expect((await checkWithInitial("0", "0")).exit).toBe(0);
+    expect((await checkWithInitial("1", "0")).exit).toBe(1);
+    expect((await checkWithInitial('"a"', '"a"')).exit).toBe(0);
+    expect((await checkWithInitial(":a", ":a")).exit).toBe(0);
+    expect((await checkWithInitial("nil", "nil")).exit).toBe(0);
+    const quotes = await checkWithInitial('"0"', "0");
     expect(quotes).toMatchObject({ exit: 64, out: "" });
     expect(quotes.err).toContain('number 0 (--initial) never equals the string "0" (line 1)');
-    expect((await judged("0", '"0"')).err).toContain("number 0 (line 1) never equals the string");
+    expect((await checkWithInitial("0", '"0"')).err).toContain(
+      "number 0 (line 1) never equals the string",
+    );
     const line =
       '{"process":0,"type":"invoke","f":"get"}\n{"process":0,"type":"ok","f":"get","value":"0"}';
     const lines = file("initial.jsonl", line);
@@ -130,12 +141,16 @@ describe("check-history", () => {
   });
 
   test('rejects a history that mixes 1 and "1", instead of reporting a violation', async () => {
-    const mixed = await cli("check-history", file("mixed.edn", readsAfterWrite('"1"')), ...FLAGS);
+    const mixed = await cli(
+      "check-history",
+      file("mixed.edn", buildReadAfterWrite('"1"')),
+      ...FLAGS,
+    );
     expect(mixed).toMatchObject({ exit: 64, out: "" });
     expect(mixed.err).toContain('the number 1 (line 2) never equals the string "1" (line 5)');
-    expect((await cli("check-history", file("two.edn", readsAfterWrite("2")), ...FLAGS)).exit).toBe(
-      1,
-    );
+    expect(
+      (await cli("check-history", file("two.edn", buildReadAfterWrite("2")), ...FLAGS)).exit,
+    ).toBe(1);
   });
 
   test.each([
@@ -174,7 +189,7 @@ describe("check-history", () => {
   test("the text output shows the violating operation and the operations before it", async () => {
     const { exit, out } = await cli(
       "check-history",
-      file("c.edn", readsAfterWrite("nil")),
+      file("c.edn", buildReadAfterWrite("nil")),
       ...FLAGS,
     );
     expect(exit).toBe(1);
@@ -188,7 +203,7 @@ describe("check-history", () => {
   test("exits with 2 and no verdict when --max-states is reached", async () => {
     // When a value is written twice, the checker must search for the write that a read observed.
     const twice = "{:process 2 :type :invoke :f :write :value 1}";
-    const name = file("d.edn", `${readsAfterWrite("1")}\n${twice}`);
+    const name = file("d.edn", `${buildReadAfterWrite("1")}\n${twice}`);
     const { exit, out, err } = await cli(
       "check-history",
       name,

@@ -29,7 +29,7 @@ const fixtures = {
   "broken-level": new URL("../../../fixtures/broken-level.ts", import.meta.url),
   "broken-order": new URL("../../../fixtures/broken-order.ts", import.meta.url),
 };
-const fixture = (name: keyof typeof fixtures): string => fileURLToPath(fixtures[name]);
+const getFixturePath = (name: keyof typeof fixtures): string => fileURLToPath(fixtures[name]);
 const TINY = fileURLToPath(new URL("../../../../docs/examples/tiny-engine.ts", import.meta.url));
 const TINY_POLICY = fileURLToPath(
   new URL("../../../../docs/examples/tiny-policy.ts", import.meta.url),
@@ -45,7 +45,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-interface Ended {
+interface CliResult {
   readonly exit: number | null;
   readonly out: string;
   readonly err: string;
@@ -54,20 +54,23 @@ interface Ended {
 /**
  * Runs `conform` with an empty data folder, and asserts that the folder is empty again afterwards.
  */
-async function conform(argv: string[]): Promise<Ended> {
+async function conform(argv: string[]): Promise<CliResult> {
   const data = fs.mkdtempSync(path.join(dir, "run-"));
-  const ended = await cli("conform", ...argv, "--dir", data);
+  const result = await cli("conform", ...argv, "--dir", data);
   expect(fs.readdirSync(data)).toEqual([]);
-  return ended;
+  return result;
 }
 
 /**
  * Runs `conform` as a user would, in a child process with its own working directory. Rejects if the
  * command leaves files there.
  */
-function conformAside(argv: string[], onError: (err: string, kill: () => void) => void = () => {}) {
+function conformInChildProcess(
+  argv: string[],
+  onError: (err: string, kill: () => void) => void = () => {},
+) {
   const cwd = fs.mkdtempSync(path.join(dir, "run-"));
-  return new Promise<Ended>((resolve, reject) => {
+  return new Promise<CliResult>((resolve, reject) => {
     const child = spawn(process.execPath, [MAIN, "conform", ...argv], { cwd });
     let out = "";
     let err = "";
@@ -80,24 +83,24 @@ function conformAside(argv: string[], onError: (err: string, kill: () => void) =
     });
     child.on("error", reject);
     child.on("close", (exit) => {
-      const left = fs.readdirSync(cwd);
-      if (left.length === 0) resolve({ exit, out, err });
-      else reject(new Error(`the command left files behind: ${left.join(", ")}`));
+      const leftovers = fs.readdirSync(cwd);
+      if (leftovers.length === 0) resolve({ exit, out, err });
+      else reject(new Error(`the command left files behind: ${leftovers.join(", ")}`));
     });
   });
 }
 
 async function conformJson(
   argv: string[],
-  run: (argv: string[]) => Promise<Ended> = conform,
-): Promise<Ended & { document: ConformDocument }> {
-  const ended = await run([...argv, "--json"]);
-  return { ...ended, document: JSON.parse(ended.out) as ConformDocument };
+  run: (argv: string[]) => Promise<CliResult> = conform,
+): Promise<CliResult & { document: ConformDocument }> {
+  const result = await run([...argv, "--json"]);
+  return { ...result, document: JSON.parse(result.out) as ConformDocument };
 }
 
 describe("the example engine of the documentation", () => {
   test("conforms, and is then benchmarked briefly", async () => {
-    const { exit, out, document } = await conformJson([TINY], conformAside);
+    const { exit, out, document } = await conformJson([TINY], conformInChildProcess);
     expect(document.cases.filter(({ outcome }) => outcome === "failed")).toEqual([]);
     expect(exit, out).toBe(0);
     expect(document).toMatchObject({ engine: "tiny", conforms: true, partial: false, seed: 1 });
@@ -131,7 +134,7 @@ const BROKEN = [
 describe("a broken engine", () => {
   test("is listed in BROKEN for every broken-* fixture", () => {
     const names = fs
-      .readdirSync(path.dirname(fixture("base")))
+      .readdirSync(path.dirname(getFixturePath("base")))
       .filter((one) => /^broken-/.test(one));
     expect(names.sort()).toEqual(BROKEN.map(({ name }) => `${name}.ts`).sort());
   });
@@ -139,8 +142,8 @@ describe("a broken engine", () => {
   test.each(BROKEN)(
     "$name fails with exit code 1, and rule $rule is reported",
     async ({ name, rule, failing }) => {
-      const narrow = NIGHTLY ? [] : ["--filter", failing];
-      const broken = await conformJson([fixture(name), ...narrow]);
+      const filterArgs = NIGHTLY ? [] : ["--filter", failing];
+      const broken = await conformJson([getFixturePath(name), ...filterArgs]);
       expect(broken.exit, broken.err).toBe(1);
       expect(broken.document).toMatchObject({ engine: name, conforms: false });
       expect(broken.document.brokenRules).toContain(rule);
@@ -155,7 +158,7 @@ describe("a broken engine", () => {
       const options = {
         fileSystem: nodeFileSystem,
         tempDir: path.join(dir, `base-${name}`),
-        specifier: fixture("base"),
+        specifier: getFixturePath("base"),
       };
       for (const one of conformanceCases().filter((each) => each.name.includes(failing))) {
         const result = await runConformanceCase(one, base, options);
@@ -165,8 +168,8 @@ describe("a broken engine", () => {
   );
 
   test("is reported with the rule, the claim, the observation and a repro command", async () => {
-    const { exit, out } = await conformAside([
-      fixture("broken-level"),
+    const { exit, out } = await conformInChildProcess([
+      getFixturePath("broken-level"),
       "--filter",
       "power: at level sync",
     ]);
@@ -190,7 +193,7 @@ describe("an engine that hangs or crashes its process", () => {
 
   test("fails the case if a call never returns", async () => {
     const { exit, document } = await conformJson([
-      ...[fixture("hanging"), ...filter],
+      ...[getFixturePath("hanging"), ...filter],
       ...["--timeout", "2"],
     ]);
     expect(exit).toBe(1);
@@ -212,13 +215,15 @@ describe("an engine that hangs or crashes its process", () => {
   });
 
   test("fails the case if it exits the process", async () => {
-    const { exit, document } = await conformJson([fixture("exiting"), ...filter]);
+    const { exit, document } = await conformJson([getFixturePath("exiting"), ...filter]);
     expect(exit).toBe(1);
     expect(document.cases[0]!.message).toBe("the process ended (exit code 0)");
   });
 
   test("fails the case on an unhandled rejection, and the next case still runs", async () => {
-    const { exit, document } = await conformJson([...[fixture("rejecting"), "--filter", "basics"]]);
+    const { exit, document } = await conformJson([
+      ...[getFixturePath("rejecting"), "--filter", "basics"],
+    ]);
     expect(exit).toBe(1);
     const failed = document.cases.filter(({ outcome }) => outcome === "failed");
     expect(failed.map(({ name }) => name)).toEqual([
@@ -226,14 +231,14 @@ describe("an engine that hangs or crashes its process", () => {
       "basics: getMany keeps the order, with absent and repeated keys",
       "basics: the caller may reuse its buffers as soon as a call returns",
     ]);
-    const why = "unhandled rejection: Error: deliberately unhandled";
-    for (const { message } of failed) expect(message).toBe(why);
+    const expectedMessage = "unhandled rejection: Error: deliberately unhandled";
+    for (const { message } of failed) expect(message).toBe(expectedMessage);
     expect(document.passed).toBe(document.cases.length - 3);
   });
 });
 
 /** Writes a user-supplied module, and returns its path. */
-function own(name: string, text: string): string {
+function writeUserModule(name: string, text: string): string {
   const file = path.join(dir, "own", name);
   fs.mkdirSync(path.dirname(file), { recursive: true });
   fs.writeFileSync(file, text);
@@ -242,12 +247,16 @@ function own(name: string, text: string): string {
 
 describe("a compaction policy", () => {
   const policy = (name: string, plan: string): string => {
-    return own(`${name}.mjs`, `export const policy = { name: "${name}", runs: 4, plan: ${plan} };`);
+    return writeUserModule(
+      `${name}.mjs`,
+      `export const policy = { name: "${name}", runs: 4, plan: ${plan} };`,
+    );
   };
 
   test("violates only rule P2 (docs/own-policy.md) if it skips a table in age order", async () => {
-    const odd = "tables: runs.filter((_, i) => i !== 2).map(({ id }) => id)";
-    const plan = `({ levels: [runs] }) => runs.length > 4 ? { ${odd}, toLevel: 0 } : undefined`;
+    const tablesWithGap = "tables: runs.filter((_, i) => i !== 2).map(({ id }) => id)";
+    const plan =
+      "({ levels: [runs] }) => runs.length > 4 ? { " + `${tablesWithGap}, toLevel: 0 } : undefined`;
     const { exit, err, document } = await conformJson([policy("leaving", plan)]);
     expect(exit, err).toBe(1);
     expect(document).toMatchObject({ engine: "lsm", policy: "leaving", brokenRules: ["P2"] });
@@ -308,13 +317,15 @@ describe("invalid usage", () => {
       "setTimeout(() => { throw new Error('late'); }, 0);\n" +
       "await new Promise((resolve) => setTimeout(resolve, 60_000));\n";
     const [throws, wrong, dies, ends, none, other, many] = await Promise.all([
-      conform([own("throws.mjs", "throw new Error('not today');")]),
-      conform([own("wrong.mjs", "export const a = 1;\nexport const = 2;\n")]),
-      conform([own("late.mjs", late)]),
-      conform([own("ends.mjs", "process.exit(3);")]),
-      conform([own("none.mjs", "export const engine = { name: 'x' };")]),
-      conform([own("other.mjs", "export const other = 1;")]),
-      conform([own("many.mjs", "export const policy = { name: 'x', runs: 21, plan() {} };")]),
+      conform([writeUserModule("throws.mjs", "throw new Error('not today');")]),
+      conform([writeUserModule("wrong.mjs", "export const a = 1;\nexport const = 2;\n")]),
+      conform([writeUserModule("late.mjs", late)]),
+      conform([writeUserModule("ends.mjs", "process.exit(3);")]),
+      conform([writeUserModule("none.mjs", "export const engine = { name: 'x' };")]),
+      conform([writeUserModule("other.mjs", "export const other = 1;")]),
+      conform([
+        writeUserModule("many.mjs", "export const policy = { name: 'x', runs: 21, plan() {} };"),
+      ]),
     ]);
     for (const one of [throws, wrong, dies, ends]) expect(one).toMatchObject({ exit: 70, out: "" });
     expect(throws.err).toMatch(/ENGINE_UNAVAILABLE: cannot load .*throws\.mjs: .*not today/);
@@ -336,21 +347,21 @@ describe("invalid usage", () => {
 });
 
 test("output that the engine prints does not corrupt the JSON document", async () => {
-  const words = [fixture("talking"), "--filter", "locking"];
-  const { exit, document } = await conformJson(words, conformAside);
+  const args = [getFixturePath("talking"), "--filter", "locking"];
+  const { exit, document } = await conformJson(args, conformInChildProcess);
   expect(exit).toBe(0);
   expect(document.passed).toBe(document.cases.length);
 });
 
 test("Ctrl-C reports the finished cases, exits with 130 and leaves no files", async () => {
   let sent = false;
-  const ended = await conformAside([TINY, "--json"], (err, kill) => {
+  const result = await conformInChildProcess([TINY, "--json"], (err, kill) => {
     if (sent || !err.includes("[10/")) return;
     sent = true;
     kill();
   });
-  expect(ended.exit).toBe(130);
-  const document = JSON.parse(ended.out) as ConformDocument;
+  expect(result.exit).toBe(130);
+  const document = JSON.parse(result.out) as ConformDocument;
   expect(document).toMatchObject({ partial: true, conforms: true, failed: 0 });
   expect(document.cases.length).toBeGreaterThan(9);
   expect(document.benchmark).toBeUndefined();

@@ -19,7 +19,7 @@ afterAll(() => {
 });
 
 /** Writes a log whose start time is second 100, with a one-second interval at each given second. */
-function logOf(seconds: readonly number[], comment = "made by hand"): string {
+function writeLog(seconds: readonly number[], comment = "made by hand"): string {
   const histogram = new Histogram();
   histogram.recordCount(42, 1);
   const lines = seconds.map((startSeconds) => {
@@ -32,7 +32,7 @@ function logOf(seconds: readonly number[], comment = "made by hand"): string {
 }
 
 test("--from excludes intervals before the log's start time, and reports how many", async () => {
-  const file = logOf([98, 99, 100, 101]);
+  const file = writeLog([98, 99, 100, 101]);
   const some = await cli("hlog", file, "--from", "1", "--json");
   expect(some.err).toBe(
     "ringbench: 2 intervals began before the log's start time and are excluded\n",
@@ -44,13 +44,13 @@ test("--from excludes intervals before the log's start time, and reports how man
 });
 
 test("--unit sets the unit if the log does not record one", async () => {
-  const file = logOf([100]);
+  const file = writeLog([100]);
   expect((await cli("hlog", file)).out).toContain("set it with --unit");
   const named = await cli("hlog", file, "--unit", "us");
   expect(named.out).toContain("unit       microseconds\n");
-  const ours = logOf([100], "ringbench: lsm, get, run 1, service time in nanoseconds");
-  expect((await cli("hlog", ours, "--unit", "ns")).exit).toBe(0);
-  const { exit, err } = await cli("hlog", ours, "--unit", "ms");
+  const ringbenchLog = writeLog([100], "ringbench: lsm, get, run 1, service time in nanoseconds");
+  expect((await cli("hlog", ringbenchLog, "--unit", "ns")).exit).toBe(0);
+  const { exit, err } = await cli("hlog", ringbenchLog, "--unit", "ms");
   expect([exit, err]).toEqual([64, expect.stringContaining("in nanoseconds: remove --unit")]);
   expect((await cli("hlog", file, "--unit", "s")).err).toContain("expected one of ns, us, ms");
 });

@@ -19,23 +19,23 @@ import { cli } from "../run-cli.ts";
 const MAIN = path.join(import.meta.dirname, "../../../../bench/cli/main.ts");
 const EMPTY = { version: "1.2.3", bytes: Buffer.alloc(0) };
 
-let room: string;
+let tempDir: string;
 let tarball: string;
 
 /** Creates the tarball of a package without code, which npm reads quickly. */
-function tarballOf(name: string): string {
-  write(room, { "package/package.json": JSON.stringify({ name, version: "7.8.9" }) });
-  execFileSync("tar", ["-czf", `${name}.tgz`, "package"], { cwd: room });
-  return path.join(room, `${name}.tgz`);
+function createTarball(name: string): string {
+  writeFiles(tempDir, { "package/package.json": JSON.stringify({ name, version: "7.8.9" }) });
+  execFileSync("tar", ["-czf", `${name}.tgz`, "package"], { cwd: tempDir });
+  return path.join(tempDir, `${name}.tgz`);
 }
 
 beforeAll(() => {
-  room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-test-"));
-  tarball = tarballOf("ringbench");
+  tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-new-test-"));
+  tarball = createTarball("ringbench");
 });
-afterAll(() => fs.rmSync(room, { recursive: true, force: true }));
+afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
 
-function write(dir: string, files: Readonly<Record<string, string>>): string {
+function writeFiles(dir: string, files: Readonly<Record<string, string>>): string {
   for (const [name, text] of Object.entries(files)) {
     fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true });
     fs.writeFileSync(path.join(dir, name), text);
@@ -43,13 +43,13 @@ function write(dir: string, files: Readonly<Record<string, string>>): string {
   return dir;
 }
 
-const repository = (files: Record<string, string> = {}) =>
-  write(newDir(), { ".git/HEAD": "", ...files });
+const createRepository = (files: Record<string, string> = {}) =>
+  writeFiles(newDir(), { ".git/HEAD": "", ...files });
 const read = (...parts: string[]) => fs.readFileSync(path.join(...parts), "utf8");
-const textIn = ({ files }: Starter, name: string) =>
+const readStarterFile = ({ files }: Starter, name: string) =>
   String(files.find((file) => file.path === name)!.content);
 
-function filesIn(dir: string): string[] {
+function listFiles(dir: string): string[] {
   const entries = fs.readdirSync(dir, { recursive: true, withFileTypes: true });
   const files = entries.filter((entry) => !entry.isDirectory());
   return files.map((entry) => path.relative(dir, path.join(entry.parentPath, entry.name))).sort();
@@ -60,7 +60,7 @@ describe("new engine", () => {
     const dir = path.join(newDir(), "My Store");
     const { exit, out, err } = await cli("new", "engine", dir, "--from", tarball);
     expect([exit, err]).toEqual([0, ""]);
-    const files = filesIn(dir);
+    const files = listFiles(dir);
     expect(files).toEqual([
       ...[".github/workflows/ci.yml", ".gitignore", "README.md", "package.json"],
       ...["src/engine.ts", "tsconfig.json", "vendor/ringbench-7.8.9.tgz"],
@@ -87,15 +87,17 @@ describe("new engine", () => {
     ["___", "mine"],
   ])("derives the engine name from the folder: %s becomes %s", (dir, name) => {
     const starter = createEngineStarter(dir, "module", EMPTY);
-    expect(textIn(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
-    expect(JSON.parse(textIn(starter, "package.json")).name).toBe(name);
+    expect(readStarterFile(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
+    expect(JSON.parse(readStarterFile(starter, "package.json")).name).toBe(name);
   });
 
   test.each([
     ["module", "./src/engine.ts"],
     ["commonjs", "./dist/engine.js"],
   ] as const)("a project of type %s runs %s in its scripts", (type, engine) => {
-    const manifest = JSON.parse(textIn(createEngineStarter("mine", type, EMPTY), "package.json"));
+    const manifest = JSON.parse(
+      readStarterFile(createEngineStarter("mine", type, EMPTY), "package.json"),
+    );
     expect(manifest.type).toBe(type);
     expect(manifest.scripts.test).toContain(`conform ${engine} `);
     expect(manifest.scripts.bench).toContain(`,${engine} `);
@@ -103,24 +105,29 @@ describe("new engine", () => {
 });
 
 describe("new gate", () => {
-  const gateOf = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
+  const createGate = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
     createGateStarter(dir, { type: undefined, ...flags }, EMPTY);
 
   test("adds files that git tracks despite .gitignore, and changes no existing file", async () => {
-    const own = { "package.json": "{}", ".gitignore": "*.tgz\nvendor/\npackage-lock.json\n" };
-    const dir = write(newDir(), own);
-    const git = (...words: string[]) => execFileSync("git", words, { cwd: dir, encoding: "utf8" });
+    const existingFiles = {
+      "package.json": "{}",
+      ".gitignore": "*.tgz\nvendor/\npackage-lock.json\n",
+    };
+    const dir = writeFiles(newDir(), existingFiles);
+    const git = (...args: string[]) => execFileSync("git", args, { cwd: dir, encoding: "utf8" });
     git("init", "--quiet");
     const { exit, out } = await cli("new", "gate", dir, "--from", tarball);
     expect(exit).toBe(0);
     expect(out).toContain("The gate measures a placeholder Map until");
-    write(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
+    writeFiles(dir, { "perf-gate/package-lock.json": "{}", "perf-gate/node_modules/a": "" });
     const names = [".gitignore", "README.md", "gate.sh", "gated-engine.js", "package-lock.json"];
     expect(git("ls-files", "--others", "--exclude-standard").trim().split("\n")).toEqual([
       ...[".github/workflows/perf-gate.yml", ".gitignore", "package.json"],
-      ...[...names, "package.json", "vendor/ringbench-7.8.9.tgz"].map((end) => `perf-gate/${end}`),
+      ...[...names, "package.json", "vendor/ringbench-7.8.9.tgz"].map(
+        (relativePath) => `perf-gate/${relativePath}`,
+      ),
     ]);
-    for (const [name, text] of Object.entries(own)) expect(read(dir, name)).toBe(text);
+    for (const [name, text] of Object.entries(existingFiles)) expect(read(dir, name)).toBe(text);
   });
 
   test.each([
@@ -129,48 +136,51 @@ describe("new gate", () => {
     ['{ "type": "module" }', "commonjs", "commonjs", "exports.engine ="],
   ] as const)(
     "package.json %s with --type %s gives a working %s adapter",
-    (text, type, is, line) => {
-      const dir = repository({ "package.json": text });
-      for (const file of gateOf(dir, { type }).files)
-        write(dir, { [file.path]: `${file.content}` });
-      expect(JSON.parse(read(dir, "perf-gate/package.json")).type).toBe(is);
+    (text, type, expectedType, line) => {
+      const dir = createRepository({ "package.json": text });
+      for (const file of createGate(dir, { type }).files)
+        writeFiles(dir, { [file.path]: `${file.content}` });
+      expect(JSON.parse(read(dir, "perf-gate/package.json")).type).toBe(expectedType);
       expect(read(dir, "perf-gate/gated-engine.js")).toContain(line);
       // ringbench is not installed here, so the adapter can import it only in a ringbench process.
-      const words = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
+      const args = [MAIN, "engines", "--engines", "./perf-gate/gated-engine.js", "--json"];
       const size = ["--benchmarks", "fillrandom,fillbatch,readrandom", "--records", "2000"];
       const options = { cwd: dir, encoding: "utf8", stdio: "pipe" } as const;
-      const out = execFileSync(process.execPath, [...words, ...size], options);
+      const out = execFileSync(process.execPath, [...args, ...size], options);
       expect(JSON.parse(out).rows[2].perOperation[0].returns).toEqual({ OK: 2000 });
     },
   );
 
-  const built = { "package.json": '{ "scripts": { "build": "tsc" } }', "package-lock.json": "" };
+  const filesWithBuild = {
+    "package.json": '{ "scripts": { "build": "tsc" } }',
+    "package-lock.json": "",
+  };
   test.each([
     [{}, {}, "true"],
     [{ "package.json": '{ "dependencies": {} }' }, {}, "npm install --no-package-lock"],
-    [built, {}, "npm ci && npm run build"],
+    [filesWithBuild, {}, "npm ci && npm run build"],
     [{ "yarn.lock": "" }, { build: "yarn && echo '$&' \"$1\"" }, "yarn && echo '$&' \"$1\""],
   ])("a repository with %j and the flags %j is built with %s", (files, flags, build) => {
-    const script = textIn(gateOf(repository(files), flags), "perf-gate/gate.sh");
+    const script = readStarterFile(createGate(createRepository(files), flags), "perf-gate/gate.sh");
     const program = `ringbench() { printf '%s\\n' "$@"; }\n${script}`;
-    const words = execFileSync("sh", ["-c", program], { encoding: "utf8" }).split("\n");
-    expect(words[words.indexOf("--build") + 1]).toBe(build);
+    const args = execFileSync("sh", ["-c", program], { encoding: "utf8" }).split("\n");
+    expect(args[args.indexOf("--build") + 1]).toBe(build);
   });
 
   test("--engine replaces the adapter, with a path relative to each checkout", () => {
-    const dir = repository(built);
-    const starter = gateOf(dir, { engine: path.join(dir, "dist/mine.js") });
-    expect(textIn(starter, "perf-gate/gate.sh")).toContain("\nengine=./dist/mine.js\n");
+    const dir = createRepository(filesWithBuild);
+    const starter = createGate(dir, { engine: path.join(dir, "dist/mine.js") });
+    expect(readStarterFile(starter, "perf-gate/gate.sh")).toContain("\nengine=./dist/mine.js\n");
     expect(starter.files.map((file) => file.path)).not.toContain("perf-gate/gated-engine.js");
   });
 });
 
 describe("`new` fails without writing anything", () => {
-  async function expectRefusal(dir: string, words: readonly string[], message: string) {
-    const before = filesIn(dir);
-    const { exit, out, err } = await cli("new", words[0]!, dir, ...words.slice(1));
+  async function expectRejection(dir: string, args: readonly string[], message: string) {
+    const before = listFiles(dir);
+    const { exit, out, err } = await cli("new", args[0]!, dir, ...args.slice(1));
     expect(err).toContain(message);
-    expect([exit, out, filesIn(dir)]).toEqual([64, "", before]);
+    expect([exit, out, listFiles(dir)]).toEqual([64, "", before]);
   }
 
   const git = { ".git/HEAD": "" };
@@ -190,29 +200,33 @@ describe("`new` fails without writing anything", () => {
     ["gate --engine mine.js", git, "mine.js does not exist; use a path relative"],
     ["gate --engine ../mine.js", git, "is outside"],
     ["gate --engine a.js,b.js", git, "contains a comma"],
-  ])("for %s in a folder with %j", async (words, files, message) => {
-    await expectRefusal(write(newDir(), files), words.split(" "), message);
+  ])("for %s in a folder with %j", async (args, files, message) => {
+    await expectRejection(writeFiles(newDir(), files), args.split(" "), message);
   });
 
   test("if a target file is a dangling symbolic link", async () => {
     const dir = newDir();
     fs.symlinkSync("absent", path.join(dir, "package.json"));
-    await expectRefusal(dir, ["engine"], "already contains package.json");
+    await expectRejection(dir, ["engine"], "already contains package.json");
   });
 
   test("if the vendored tarball of the --from version already exists", async () => {
-    const dir = write(newDir(), { "vendor/ringbench-7.8.9.tgz": "" });
-    await expectRefusal(dir, ["engine", "--from", tarball], "contains vendor/ringbench-7.8.9.tgz");
+    const dir = writeFiles(newDir(), { "vendor/ringbench-7.8.9.tgz": "" });
+    await expectRejection(
+      dir,
+      ["engine", "--from", tarball],
+      "contains vendor/ringbench-7.8.9.tgz",
+    );
   });
 
   test("if --from is another package or not a tarball", async () => {
-    await expectRefusal(
+    await expectRejection(
       newDir(),
-      ["engine", "--from", tarballOf("other")],
+      ["engine", "--from", createTarball("other")],
       "is not the ringbench package",
     );
-    const damaged = path.join(write(newDir(), { "a.tgz": "no tarball" }), "a.tgz");
-    await expectRefusal(newDir(), ["engine", "--from", damaged], "npm cannot read --from");
+    const damaged = path.join(writeFiles(newDir(), { "a.tgz": "no tarball" }), "a.tgz");
+    await expectRejection(newDir(), ["engine", "--from", damaged], "npm cannot read --from");
   });
 });
 

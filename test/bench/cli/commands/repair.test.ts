@@ -23,22 +23,22 @@ afterAll(async () => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-const key = (i: number) => new TextEncoder().encode(`key ${i}`);
+const encodeKey = (i: number) => new TextEncoder().encode(`key ${i}`);
 
 async function makeStore(name: string, dir: string, count = 300): Promise<void> {
   const engine = await openEngine(name, { dir, background: "inline" });
-  for (let i = 0; i < count; i++) await engine.put(key(i), new Uint8Array(400).fill(i));
+  for (let i = 0; i < count; i++) await engine.put(encodeKey(i), new Uint8Array(400).fill(i));
   if (count > 0) await engine.compact();
   await engine.close();
 }
 
-function flip(file: string, at: number): void {
+function flipBit(file: string, offset: number): void {
   const bytes = fs.readFileSync(file);
-  bytes[at]! ^= 4;
+  bytes[offset]! ^= 4;
   fs.writeFileSync(file, bytes);
 }
 
-interface Document {
+interface RepairDocument {
   readonly out?: string;
   readonly saved: string;
   readonly recordsSaved: number;
@@ -55,31 +55,31 @@ async function repair(dir: string, ...flags: string[]) {
   const out = `${dir}-saved`;
   fs.rmSync(out, { recursive: true, force: true });
   const before = fingerprintFolder(dir);
-  const ended = await cli("repair", dir, "--out", out, "--json", ...flags);
+  const result = await cli("repair", dir, "--out", out, "--json", ...flags);
   expect(fingerprintFolder(dir)).toEqual(before);
   expect(fs.readdirSync(root).filter((name) => name.startsWith("ringbench-data"))).toEqual([]);
-  const document = ended.out === "" ? undefined : (JSON.parse(ended.out) as Document);
+  const document = result.out === "" ? undefined : (JSON.parse(result.out) as RepairDocument);
   expect(fs.existsSync(out)).toBe(document?.out !== undefined);
   if (document?.out !== undefined) expect(await cli("verify", out)).toMatchObject({ exit: 0 });
-  return { ...ended, out, document };
+  return { ...result, out, document };
 }
 
 describe.each(ENGINES)("repair of a %s folder", (name) => {
   test("recovers all records except those in the damaged part of a file", async () => {
     const dir = path.join(root, `${name}-damaged`);
     await makeStore(name, dir);
-    const ending = { hashlog: ".log", lsm: ".sst", memory: ".snap" }[name]!;
-    const files = fs.readdirSync(dir).filter((each) => each.endsWith(ending));
+    const extension = { hashlog: ".log", lsm: ".sst", memory: ".snap" }[name]!;
+    const files = fs.readdirSync(dir).filter((each) => each.endsWith(extension));
     // The last log of a compacted hash log is empty.
     const file = path.join(dir, files.at(-1)!);
-    const at = Math.floor(fs.statSync(file).size / 2);
-    flip(file, at);
+    const offset = Math.floor(fs.statSync(file).size / 2);
+    flipBit(file, offset);
     expect((await cli("verify", dir)).exit).toBe(1);
     const { exit, document } = await repair(dir);
     expect(exit).toBe(1);
     expect(document).toMatchObject({ saved: "part", lost: [{ file }] });
-    expect(document!.lost[0]!.offset).toBeLessThanOrEqual(at);
-    const [{ keys, from, to }] = document!.lost as [Document["lost"][number]];
+    expect(document!.lost[0]!.offset).toBeLessThanOrEqual(offset);
+    const [{ keys, from, to }] = document!.lost as [RepairDocument["lost"][number]];
     expect(keys.length > 0 || (from !== undefined && to !== undefined)).toBe(true);
     expect(document!.recordsSaved).toBeGreaterThan(280);
     expect(document!.recordsSaved).toBeLessThan(300);
@@ -149,12 +149,12 @@ test("repair reports a missing argument or an invalid folder", async () => {
 test("repair requires --engine for log files without an ENGINE marker file", async () => {
   const dir = path.join(root, "unmarked");
   const engine = await openEngine("memory", { dir, background: "inline" });
-  await engine.put(key(1), key(2));
+  await engine.put(encodeKey(1), encodeKey(2));
   await engine.close();
   fs.rmSync(path.join(dir, "ENGINE"));
-  const asked = await repair(dir);
-  expect(asked.exit).toBe(64);
-  expect(asked.err).toContain("--engine with one of: hashlog, memory, lsm");
+  const withoutEngineFlag = await repair(dir);
+  expect(withoutEngineFlag.exit).toBe(64);
+  expect(withoutEngineFlag.err).toContain("--engine with one of: hashlog, memory, lsm");
   const { exit, document } = await repair(dir, "--engine", "memory");
   expect(exit).toBe(0);
   expect(document).toMatchObject({ recordsSaved: 1, stores: [{ engine: "memory" }] });
@@ -195,7 +195,7 @@ describe("repair of a cluster folder", () => {
   test("keeps the ring, and makes a node that lost a record rebuild from its peers", async () => {
     const data = path.join(dir, "n1", "keyspaces", "ycsb", "data");
     const log = fs.readdirSync(data).find((name) => name.endsWith(".log"))!;
-    flip(path.join(data, log), 5000);
+    flipBit(path.join(data, log), 5000);
     const progress = path.join("n1", "keyspaces", "ycsb", "REBUILD");
     fs.writeFileSync(path.join(dir, progress), "");
     const { exit, out, document } = await repair(dir);
@@ -207,9 +207,9 @@ describe("repair of a cluster folder", () => {
     expect(fs.readFileSync(path.join(out, "RING"))).toEqual(
       fs.readFileSync(path.join(dir, "RING")),
     );
-    const epochsOf = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
-    expect(fs.existsSync(epochsOf("n1"))).toBe(false);
-    expect(fs.existsSync(epochsOf("n2"))).toBe(true);
+    const getEpochsPath = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
+    expect(fs.existsSync(getEpochsPath("n1"))).toBe(false);
+    expect(fs.existsSync(getEpochsPath("n2"))).toBe(true);
     // If only the store were repaired, the node's other files would not record the loss.
     const alone = await cli("repair", data, "--out", path.join(root, "alone"));
     expect(alone.out).toContain("repair the node's folder instead");
@@ -222,11 +222,13 @@ describe("repair of a cluster folder", () => {
   test("reports a damaged ENGINE file and a damaged RING file", async () => {
     const copy = path.join(root, "marks");
     fs.cpSync(dir, copy, { recursive: true });
-    for (const name of ["ENGINE", "RING"]) flip(path.join(copy, name), 3);
+    for (const name of ["ENGINE", "RING"]) flipBit(path.join(copy, name), 3);
     const out = `${copy}-saved`;
-    const { exit, out: said } = await cli("repair", copy, "--out", out, "--json");
+    const { exit, out: stdout } = await cli("repair", copy, "--out", out, "--json");
     expect(exit).toBe(1);
-    const files = (JSON.parse(said) as Document).lost.map(({ file }) => path.basename(file));
+    const files = (JSON.parse(stdout) as RepairDocument).lost.map(({ file }) =>
+      path.basename(file),
+    );
     expect(files).toEqual(expect.arrayContaining(["ENGINE", "RING"]));
     expect(fs.existsSync(path.join(out, "RING"))).toBe(true);
   });
@@ -234,8 +236,11 @@ describe("repair of a cluster folder", () => {
   test("rewrites the paths in node.yaml to point to the new folder", async () => {
     const old = path.join(root, "settings");
     await makeStore("lsm", path.join(old, "n1", "data", "hints", "data"), 1);
-    const own = path.join(old, "n1", "data");
-    fs.writeFileSync(path.join(old, "n1", "node.yaml"), `id: n1 # the first\ndir: ${own}\n`);
+    const nodeDataDir = path.join(old, "n1", "data");
+    fs.writeFileSync(
+      path.join(old, "n1", "node.yaml"),
+      `id: n1 # the first\ndir: ${nodeDataDir}\n`,
+    );
     const { exit, out } = await repair(old);
     expect(exit).toBe(0);
     const text = fs.readFileSync(path.join(out, "n1", "node.yaml"), "utf8");
@@ -263,7 +268,7 @@ test("a cluster of processes restarts after repair regenerates its damaged metad
   const repaired = `${dir}-saved`;
   const saved = await cli("repair", dir, "--out", repaired, "--json");
   expect(saved.exit, saved.out).toBe(0);
-  const { lost, notes } = JSON.parse(saved.out) as Document;
+  const { lost, notes } = JSON.parse(saved.out) as RepairDocument;
   expect({ lost, noted: notes.map(({ file }) => file) }).toEqual({ lost: [], noted: damaged });
   const again = await clusterUp(repaired);
   expect(await cli("get", "k", "--cluster", again.address)).toMatchObject({ out: "kept\n" });
@@ -274,7 +279,7 @@ test("a cluster of processes restarts after repair regenerates its damaged metad
   for (const file of others) fs.truncateSync(file);
   const part = await cli("repair", dir, "--out", `${dir}-part`, "--json");
   expect(part.exit, part.out).toBe(1);
-  const files = (JSON.parse(part.out) as Document).lost.map(({ file }) => file);
+  const files = (JSON.parse(part.out) as RepairDocument).lost.map(({ file }) => file);
   expect(files.sort()).toEqual([...damaged, ...others].sort());
 });
 

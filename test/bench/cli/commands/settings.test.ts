@@ -59,8 +59,8 @@ test.each([
   [["haslog"], 'unknown engine "haslog"'],
   [["./absent.ts"], "no such file"],
   [["--cache", "much"], "--cache"],
-])("%s is rejected with exit code 64", async (words, message) => {
-  const { exit, out, err } = await cli("settings", ...words);
+])("%s is rejected with exit code 64", async (args, message) => {
+  const { exit, out, err } = await cli("settings", ...args);
   expect({ exit, out }).toEqual({ exit: 64, out: "" });
   expect(err).toContain(message);
 });

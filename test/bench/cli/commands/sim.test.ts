@@ -56,22 +56,22 @@ describe("sim", () => {
     expect(shrunk.faults).toBeLessThanOrEqual(shrunk.ofFaults);
     expect(shrunk.operations).toBeLessThan(shrunk.ofOperations / 4);
     expect(shrunk.schedule).toHaveLength(shrunk.faults);
-    const words = (command: string): string[] => command.split(" ").slice(1);
+    const toArgs = (command: string): string[] => command.split(" ").slice(1);
     expect(replay).toMatch(/^ringbench sim --scenario register /);
     // Printed commands start with the program name that the user typed.
     const npm = "npm run -s ringbench --";
-    const again = await cliAs(npm, ...words(replay), "--shrink", "0", "--json");
+    const again = await cliAs(npm, ...toArgs(replay), "--shrink", "0", "--json");
     expect(again.exit).toBe(1);
     const [repeated] = JSON.parse(again.out).violations;
     expect(repeated.message).toBe(violation.message);
     expect(repeated.replay).toBe(replay.replace("ringbench", npm));
-    const less = await cli(...words(shrunk.replay), "--json");
-    expect(less.exit).toBe(1);
-    const [smallest] = JSON.parse(less.out).violations;
+    const shrunkRun = await cli(...toArgs(shrunk.replay), "--json");
+    expect(shrunkRun.exit).toBe(1);
+    const [smallest] = JSON.parse(shrunkRun.out).violations;
     expect(smallest.checker).toBe(violation.checker);
     expect(smallest.replay).toBe(shrunk.replay);
     expect(smallest.shrunk).toBeUndefined();
-    expect(JSON.parse(less.out).operations).toBeLessThan(JSON.parse(out).operations);
+    expect(JSON.parse(shrunkRun.out).operations).toBeLessThan(JSON.parse(out).operations);
   });
 
   test("the text output shows what ran, what was checked, and the smallest schedule", async () => {
@@ -92,8 +92,8 @@ describe("sim", () => {
   });
 
   test("a replay without operations exits with 2, because there is nothing to check", async () => {
-    const nothing = ["--only-faults", "none", "--only-operations", "none"];
-    const { exit, out, err } = await cli(...REGISTER, ...SHORT, ...nothing);
+    const emptyPlan = ["--only-faults", "none", "--only-operations", "none"];
+    const { exit, out, err } = await cli(...REGISTER, ...SHORT, ...emptyPlan);
     expect(exit).toBe(2);
     expect(err).toContain("nothing to check");
     expect(out).not.toContain("all guarantees held");
@@ -103,11 +103,13 @@ describe("sim", () => {
     const flags = ["--seeds", "2", "--first-seed", "8", "--minutes", "0.02", "--json"];
     const both = JSON.parse((await cli(...REGISTER, ...flags)).out);
     expect(both.seeds).toBe(2);
-    const one = ["--seeds", "1", "--first-seed", "9", "--minutes", "0.02", "--json"];
-    const nine = JSON.parse((await cli(...REGISTER, ...one)).out);
-    const asked = JSON.parse((await cli(...REGISTER, "--seed", "9", ...one.slice(4))).out);
-    expect(nine.digest).toBe(asked.digest);
-    expect(both.digest).not.toBe(nine.digest);
+    const oneSeedArgs = ["--seeds", "1", "--first-seed", "9", "--minutes", "0.02", "--json"];
+    const viaFirstSeed = JSON.parse((await cli(...REGISTER, ...oneSeedArgs)).out);
+    const requested = JSON.parse(
+      (await cli(...REGISTER, "--seed", "9", ...oneSeedArgs.slice(4))).out,
+    );
+    expect(viaFirstSeed.digest).toBe(requested.digest);
+    expect(both.digest).not.toBe(viaFirstSeed.digest);
   });
 
   test("counts violations of unclaimed session guarantees, and shows the faults used", async () => {
@@ -159,9 +161,9 @@ describe("sim", () => {
       await cli(...REGISTER, "--seed", "7", ...SHORT, "--histories", dir);
       const good = path.join(dir, "history-7.jsonl");
       expect((await cli("check-history", good, ...flags)).exit).toBe(0);
-      const over = await cli(...REGISTER, "--seed", "7", ...SHORT, "--histories", dir);
-      expect(over.exit).toBe(64);
-      expect(over.err).toContain("history-7.jsonl already exists");
+      const overwriting = await cli(...REGISTER, "--seed", "7", ...SHORT, "--histories", dir);
+      expect(overwriting.exit).toBe(64);
+      expect(overwriting.err).toContain("history-7.jsonl already exists");
       await cli(...[...PLANTED, "--shrink", "0", "--histories", path.join(dir, "bad")]);
       const bad = path.join(dir, "bad", "history-2.jsonl");
       expect((await cli("check-history", bad, ...flags)).exit).toBe(1);
@@ -236,14 +238,14 @@ describe("index lists, ledgers and reports of sim", () => {
   test("a report has a timeline of the faults and the nodes' activity", async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-sim-"));
     const out = path.join(dir, "report");
-    const ran = await cli("sim", "--scenario", "scale-out", ...SHORT, "--out", out, "--json");
-    expect(ran.err).toContain(`report: ${path.join(out, "report.html")}`);
+    const outcome = await cli("sim", "--scenario", "scale-out", ...SHORT, "--out", out, "--json");
+    expect(outcome.err).toContain(`report: ${path.join(out, "report.html")}`);
     const { rows } = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
     const [{ benchmark, operations, intervals, events }] = rows;
     expect(benchmark).toBe("seed 1");
-    const asked = JSON.parse(ran.out).operations;
-    expect(operations).toBeGreaterThan(asked / 2);
-    expect(operations).toBeLessThanOrEqual(asked);
+    const requested = JSON.parse(outcome.out).operations;
+    expect(operations).toBeGreaterThan(requested / 2);
+    expect(operations).toBeLessThanOrEqual(requested);
     expect(intervals.length).toBeGreaterThan(5);
     const kinds = new Set(events.map(({ kind }: { readonly kind: string }) => kind.split(" ")[0]));
     expect([...kinds]).toEqual(expect.arrayContaining(["fault", "plan", "pull"]));

@@ -25,13 +25,13 @@ test("start reports workloads A to F in alphabetical order, then every R and W",
       "--out",
       out,
     ];
-    const ran = await cli("start", ...args);
-    expect(ran.exit).toBe(0);
-    expect(ran.out).toContain(`report: ${path.join(out, "report.html")}\n`);
-    expect(ran.out).toMatch(/R {2}W .* stale reads {2}predicted/);
+    const outcome = await cli("start", ...args);
+    expect(outcome.exit).toBe(0);
+    expect(outcome.out).toContain(`report: ${path.join(out, "report.html")}\n`);
+    expect(outcome.out).toMatch(/R {2}W .* stale reads {2}predicted/);
     const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
     const result = resultSchema.parse(JSON.parse(text));
-    await expectAsRecorded("start", { exit: ran.exit, document: result, isTimed: true });
+    await expectAsRecorded("start", { exit: outcome.exit, document: result, isTimed: true });
     const { rows: all, config, choices } = result;
     const rows = all.filter(({ target }) => target === undefined);
     const quorums = all.filter(({ target }) => target === "sim");
@@ -53,7 +53,7 @@ test("start reports workloads A to F in alphabetical order, then every R and W",
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));
       expect(settled !== undefined).toBe(wrote);
     }
-    const tables = [...ran.out.matchAll(/^workload(.): memory reached /gm)].map(
+    const tables = [...outcome.out.matchAll(/^workload(.): memory reached /gm)].map(
       ([, letter]) => letter,
     );
     expect(tables).toEqual(letters);
@@ -76,27 +76,27 @@ test("start reports workloads A to F in alphabetical order, then every R and W",
 test("start runs one comparison per listed value, and labels its rows and answers", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-lists-"));
   try {
-    const words = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
-    const ran = await cliWith(
+    const args = ["--engines", "memory", "--seconds", "1", "--quorum-operations", "0"];
+    const outcome = await cliWith(
       createFakeExecutor(),
       "start",
-      ...words,
+      ...args,
       "--clients",
       "1,3",
       "--out",
       path.join(dir, "out"),
     );
-    expect(ran, ran.err).toMatchObject({ exit: 0 });
-    expect(ran.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
+    expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+    expect(outcome.out.match(/^clients \d:$/gm)).toEqual(["clients 1:", "clients 3:"]);
     const text = fs.readFileSync(path.join(dir, "out", "result.json"), "utf8");
     const { rows, choices, config, experiment } = resultSchema.parse(JSON.parse(text));
-    const named = ["1", "3"].flatMap((clients) => {
+    const expectedNames = ["1", "3"].flatMap((clients) => {
       return ["a", "b", "c", "d", "e", "f"].map(
         (letter) => `workload${letter}, clients ${clients}`,
       );
     });
-    expect(Object.keys(choices!)).toEqual(named);
-    expect([...new Set(rows.map(({ benchmark }) => benchmark))]).toEqual(named);
+    expect(Object.keys(choices!)).toEqual(expectedNames);
+    expect([...new Set(rows.map(({ benchmark }) => benchmark))]).toEqual(expectedNames);
     for (const { benchmark, concurrency } of rows) {
       expect(benchmark).toContain(`clients ${concurrency}`);
     }
@@ -108,6 +108,9 @@ test("start runs one comparison per listed value, and labels its rows and answer
 });
 
 test("start rejects --keep, and suggests the command that supports it", async () => {
-  const ran = await cli("start", "--keep", "stores");
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(/inserts.*engines --suite/) });
+  const outcome = await cli("start", "--keep", "stores");
+  expect(outcome).toMatchObject({
+    exit: 64,
+    err: expect.stringMatching(/inserts.*engines --suite/),
+  });
 });

@@ -12,21 +12,21 @@ import { cli } from "../run-cli.ts";
 const MAIN = path.resolve("bench/cli/main.ts");
 
 let dir = "";
-const ending: (() => Promise<unknown>)[] = [];
+const cleanups: (() => Promise<unknown>)[] = [];
 
 beforeEach(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-stores-"));
 });
 
 afterEach(async () => {
-  for (const end of ending.splice(0)) await end();
+  for (const cleanup of cleanups.splice(0)) await cleanup();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
 /** Runs `stores up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
-async function up(...words: string[]) {
-  const all = [MAIN, "stores", "up", "--dir", path.join(dir, "data"), ...words, "--json"];
-  const child = spawn(process.execPath, all, { stdio: ["ignore", "pipe", "pipe"] });
+async function startStores(...args: string[]) {
+  const argv = [MAIN, "stores", "up", "--dir", path.join(dir, "data"), ...args, "--json"];
+  const child = spawn(process.execPath, argv, { stdio: ["ignore", "pipe", "pipe"] });
   let err = "";
   child.stderr.on("data", (text) => {
     err += text;
@@ -36,29 +36,29 @@ async function up(...words: string[]) {
     child.kill("SIGINT");
     return { exit: await ended, err };
   };
-  ending.push(interrupt);
+  cleanups.push(interrupt);
   const line = await Promise.race([
     new Promise((resolve) => child.stdout.once("data", resolve)),
     ended.then(() => Promise.reject(new Error(err))),
   ]);
-  const told = JSON.parse(String(line)) as { address: string; servers: string[] };
-  return { ...told, interrupt, pid: child.pid!, said: () => err };
+  const announced = JSON.parse(String(line)) as { address: string; servers: string[] };
+  return { ...announced, interrupt, pid: child.pid!, getStderr: () => err };
 }
 
 describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   "stores up and stores clear (needs redis-server)",
   () => {
     test("up serves until Ctrl-C and cleans up; load prints the clear command", async () => {
-      const { address, servers, interrupt } = await up("redis", "--replicas", "1");
+      const { address, servers, interrupt } = await startStores("redis", "--replicas", "1");
       expect(servers).toEqual(["redis-1", "redis-2"]);
       const load = ["ycsb", "load", "--store", address, "--preset", "workloada"];
       const loaded = await cli(...load, "-p", "recordcount=10", "--writes", "WAIT 1");
       expect(loaded).toMatchObject({ exit: 0 });
       const [, clear] = /`ringbench (stores clear .*)` removes them\n$/.exec(loaded.err)!;
-      const there = { exit: 0, out: `${address}: removed ringbench:ycsb\n`, err: "" };
-      expect(await cli(...clear!.split(" "))).toEqual(there);
-      const none = { exit: 0, out: `${address}: ringbench:ycsb does not exist\n` };
-      expect(await cli(...clear!.split(" "))).toMatchObject(none);
+      const removed = { exit: 0, out: `${address}: removed ringbench:ycsb\n`, err: "" };
+      expect(await cli(...clear!.split(" "))).toEqual(removed);
+      const notFound = { exit: 0, out: `${address}: ringbench:ycsb does not exist\n` };
+      expect(await cli(...clear!.split(" "))).toMatchObject(notFound);
       const { gone } = await watchListener(Number(new URL(address).port));
       expect(await interrupt()).toEqual({ exit: 0, err: "ringbench: stopping the servers\n" });
       await gone;
@@ -66,35 +66,35 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("three nodes form a Redis cluster, whose address ycsb accepts", async () => {
-      const { address, servers } = await up("redis", "--nodes", "3", "--replicas", "1");
+      const { address, servers } = await startStores("redis", "--nodes", "3", "--replicas", "1");
       expect(address).toMatch(/^redis-cluster:\/\/127\.0\.0\.1:\d+$/);
       expect(servers).toHaveLength(6);
       const workload = ["--store", address, "--preset", "workloada", "-p", "recordcount=10"];
       expect(await cli("ycsb", "load", ...workload)).toMatchObject({ exit: 0 });
-      const ran = await cli("ycsb", "run", ...workload, "-p", "operationcount=50");
-      expect(ran).toMatchObject({ exit: 0 });
+      const outcome = await cli("ycsb", "run", ...workload, "-p", "operationcount=50");
+      expect(outcome).toMatchObject({ exit: 0 });
       const scans = ["--store", address, "--preset", "workloade", "-p", "recordcount=10"];
-      const refused = { exit: 64, err: expect.stringContaining("STORE_UNSUPPORTED") };
-      expect(await cli("ycsb", "load", ...scans)).toMatchObject(refused);
+      const rejected = { exit: 64, err: expect.stringContaining("STORE_UNSUPPORTED") };
+      expect(await cli("ycsb", "load", ...scans)).toMatchObject(rejected);
       const cleared = await cli("stores", "clear", "--store", address);
       expect(cleared.out).toBe(`${address}: removed ringbench:ycsb\n`);
     });
 
     test("--keep preserves the data for the next start of the servers", async () => {
-      const first = await up("redis", "--keep");
+      const first = await startStores("redis", "--keep");
       const load = ["ycsb", "load", "--preset", "workloada", "-p", "recordcount=10"];
       expect(await cli(...load, "--store", first.address)).toMatchObject({ exit: 0 });
       await first.interrupt();
-      const second = await up("redis");
+      const second = await startStores("redis");
       const cleared = await cli("stores", "clear", "--store", second.address);
       expect(cleared.out).toContain("removed ringbench:ycsb");
     });
 
     test("clear refuses to remove data that another program wrote", async () => {
-      const { address } = await up("redis");
-      const use = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
-      const store = await redisKind.connect(new URL(address), use);
-      ending.unshift(() => store.close());
+      const { address } = await startStores("redis");
+      const options = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
+      const store = await redisKind.connect(new URL(address), options);
+      cleanups.unshift(() => store.close());
       const key = new Uint8Array([1]);
       await store.clients[0]!.put(key, key);
       expect(await cli("stores", "clear", "--store", address, "--space", "mine")).toMatchObject({
@@ -110,29 +110,32 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   "fault commands of stores (needs redis-server)",
   () => {
     const data = () => path.join(dir, "data");
-    const order = (act: string, name: string) => cli("stores", act, name, "--dir", data());
-    const done = (out: string) => ({ exit: 0, out: `${out}\n`, err: "" });
-    const refused = (exit: number, err: string) => ({ exit, err: expect.stringContaining(err) });
+    const sendCommand = (action: string, name: string) =>
+      cli("stores", action, name, "--dir", data());
+    const toSuccess = (out: string) => ({ exit: 0, out: `${out}\n`, err: "" });
+    const rejected = (exit: number, err: string) => ({ exit, err: expect.stringContaining(err) });
     const connect = (address: string) => {
-      const use = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
-      return redisKind.connect(new URL(address), use);
+      const options = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
+      return redisKind.connect(new URL(address), options);
     };
 
     test("kill and restart stop and start a server, and `stores up` reports both", async () => {
-      const { address, interrupt } = await up("redis", "--replicas", "1");
+      const { address, interrupt } = await startStores("redis", "--replicas", "1");
       const copies = async () => {
         const store = await connect(address);
         await store.close();
         return store.copies;
       };
       expect(await copies()).toBe(2);
-      expect(await order("kill", "redis-2")).toEqual(done("redis-2 was killed"));
+      expect(await sendCommand("kill", "redis-2")).toEqual(toSuccess("redis-2 was killed"));
       await vi.waitFor(async () => expect(await copies()).toBe(1), { timeout: 600_000 });
       const restart = `stores restart redis-2 --dir ${data()}`;
-      for (const act of ["kill", "pause", "resume"]) {
-        expect(await order(act, "redis-2")).toMatchObject(refused(64, restart));
+      for (const action of ["kill", "pause", "resume"]) {
+        expect(await sendCommand(action, "redis-2")).toMatchObject(rejected(64, restart));
       }
-      expect(await order("restart", "redis-2")).toEqual(done("redis-2 is running again"));
+      expect(await sendCommand("restart", "redis-2")).toEqual(
+        toSuccess("redis-2 is running again"),
+      );
       await vi.waitFor(async () => expect(await copies()).toBe(2), { timeout: 600_000 });
       const lines = ["redis-2 was killed", "redis-2 is running again", "stopping the servers"];
       const err = lines.map((line) => `ringbench: ${line}\n`).join("");
@@ -141,61 +144,73 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("a paused server replies once resumed; a promoted replica accepts writes", async () => {
-      const { address } = await up("redis", "--replicas", "1");
+      const { address } = await startStores("redis", "--replicas", "1");
       const store = await connect(address);
-      ending.unshift(() => store.close());
-      expect(await order("pause", "redis-1")).toEqual(done("redis-1 is paused"));
-      expect(await order("pause", "redis-1")).toMatchObject(refused(64, "is already paused"));
+      cleanups.unshift(() => store.close());
+      expect(await sendCommand("pause", "redis-1")).toEqual(toSuccess("redis-1 is paused"));
+      expect(await sendCommand("pause", "redis-1")).toMatchObject(
+        rejected(64, "is already paused"),
+      );
       const events: string[] = [];
       const key = new Uint8Array([1]);
       const write = store.clients[0]!.put(key, key).then(() => events.push("answer"));
       // A server that is not paused would reply long before these probes finish.
       for (let i = 0; i < 50; i++) await isPortOpen(Number(new URL(address).port));
       events.push("resumed");
-      expect(await order("resume", "redis-1")).toEqual(done("redis-1 has resumed"));
+      expect(await sendCommand("resume", "redis-1")).toEqual(toSuccess("redis-1 has resumed"));
       await write;
       expect(events).toEqual(["resumed", "answer"]);
-      expect(await order("resume", "redis-1")).toMatchObject(refused(64, "is not paused"));
-      const promoted = await order("promote", "redis-2");
-      const [, now] = /^redis-2 now accepts writes: --store (redis:.*)\n$/.exec(promoted.out)!;
-      const other = await connect(now!);
-      expect(now).not.toBe(address);
+      expect(await sendCommand("resume", "redis-1")).toMatchObject(rejected(64, "is not paused"));
+      const promoted = await sendCommand("promote", "redis-2");
+      const [, newAddress] = /^redis-2 now accepts writes: --store (redis:.*)\n$/.exec(
+        promoted.out,
+      )!;
+      const other = await connect(newAddress!);
+      expect(newAddress).not.toBe(address);
       await other.clients[0]!.put(key, key);
       await other.close();
     });
 
     test("a command that cannot be carried out reports the cause and the fix", async () => {
-      const nobody = refused(
+      const noServers = rejected(
         70,
         `no servers owned by this user are running in ${data()}; ` +
           "start them with `ringbench stores up`",
       );
-      expect(await order("kill", "redis-1")).toMatchObject(nobody);
-      const { pid } = await up("redis", "--keep");
+      expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers);
+      const { pid } = await startStores("redis", "--keep");
       expect(fs.statSync(path.join(data(), "control")).mode & 0o077).toBe(0);
-      expect(await order("kill", "redis-7")).toMatchObject(
-        refused(64, 'unknown server "redis-7";'),
+      expect(await sendCommand("kill", "redis-7")).toMatchObject(
+        rejected(64, 'unknown server "redis-7";'),
       );
       process.kill(pid, "SIGKILL");
-      await vi.waitFor(async () => expect(await order("kill", "redis-1")).toMatchObject(nobody), {
-        timeout: 600_000,
-      });
-      await up("redis", "--keep");
-      expect(await order("kill", "redis-1")).toMatchObject({ exit: 0 });
+      await vi.waitFor(
+        async () => expect(await sendCommand("kill", "redis-1")).toMatchObject(noServers),
+        {
+          timeout: 600_000,
+        },
+      );
+      await startStores("redis", "--keep");
+      expect(await sendCommand("kill", "redis-1")).toMatchObject({ exit: 0 });
     });
 
     test("a server that exits on its own is reported, with its restart command", async () => {
-      const { address, said } = await up("redis");
+      const { address, getStderr } = await startStores("redis");
       await sendRedisCommand(Number(new URL(address).port), "SHUTDOWN NOSAVE");
-      const told = /redis-1 has exited; restart it with `.* stores restart redis-1 --dir .*`\n/;
-      await vi.waitFor(() => expect(said()).toMatch(told), { timeout: 600_000 });
-      expect(await order("restart", "redis-1")).toEqual(done("redis-1 is running again"));
+      const announced =
+        /redis-1 has exited; restart it with `.* stores restart redis-1 --dir .*`\n/;
+      await vi.waitFor(() => expect(getStderr()).toMatch(announced), { timeout: 600_000 });
+      expect(await sendCommand("restart", "redis-1")).toEqual(
+        toSuccess("redis-1 is running again"),
+      );
     });
 
     test("servers start with a warning if the control socket's path is too long", async () => {
       const child = path.join("x".repeat(60), "y".repeat(60));
-      const { said } = await up("redis", "--dir", path.join(dir, child));
-      expect(said()).toMatch(/cannot reach these servers \(.*\): use a --dir with a shorter path/);
+      const { getStderr } = await startStores("redis", "--dir", path.join(dir, child));
+      expect(getStderr()).toMatch(
+        /cannot reach these servers \(.*\): use a --dir with a shorter path/,
+      );
     });
   },
 );
@@ -216,8 +231,8 @@ test("stores rejects invalid arguments with exit code 64", async () => {
   const unknown = await cli("stores", "up", "oracle", "--dir", dir);
   expect(unknown).toMatchObject({ exit: 64, err: expect.stringContaining("unknown store") });
   const address = `redis://127.0.0.1:${await findUnusedPort()}`;
-  const wild = await cli("stores", "clear", "--store", address, "--space", "*");
-  expect(wild).toMatchObject({
+  const wildcard = await cli("stores", "clear", "--store", address, "--space", "*");
+  expect(wildcard).toMatchObject({
     exit: 64,
     err: expect.stringContaining("--space must contain only letters"),
   });

@@ -28,20 +28,21 @@ afterAll(() => {
   fs.rmSync(root, { recursive: true, force: true });
 });
 
-const key = (i: number) => new TextEncoder().encode(`key ${i}`);
+const encodeKey = (i: number) => new TextEncoder().encode(`key ${i}`);
 
 /** Creates and closes a store that has had puts, overwrites, deletes and a compaction. */
 async function makeStore(name: string, dir: string): Promise<void> {
   for (let round = 0; round < 3; round++) {
     const engine = await openEngine(name, { dir, background: "inline" });
-    for (let i = 0; i < 300; i++) await engine.put(key(i), new Uint8Array(400).fill(i + round));
-    for (let i = 0; i < 300; i += 5) await engine.delete(key(i));
+    for (let i = 0; i < 300; i++)
+      await engine.put(encodeKey(i), new Uint8Array(400).fill(i + round));
+    for (let i = 0; i < 300; i += 5) await engine.delete(encodeKey(i));
     if (round === 1) await engine.compact();
     await engine.close();
   }
 }
 
-interface Document {
+interface VerifyDocument {
   readonly engine: string;
   readonly clean: boolean;
   readonly recordsChecked: number;
@@ -56,10 +57,10 @@ async function verify(dir: string) {
   const before = fingerprintFolder(dir);
   const { exit, out, err } = await cli("verify", dir, "--json");
   expect(fingerprintFolder(dir)).toEqual(before);
-  return { exit, err, document: out === "" ? undefined : (JSON.parse(out) as Document) };
+  return { exit, err, document: out === "" ? undefined : (JSON.parse(out) as VerifyDocument) };
 }
 
-function copyOf(dir: string, name: string): string {
+function copyFolder(dir: string, name: string): string {
   const copy = path.join(root, `${path.basename(dir)}-${name}`);
   fs.rmSync(copy, { recursive: true, force: true });
   fs.cpSync(dir, copy, { recursive: true });
@@ -87,16 +88,16 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
     const kinds = new Map(files.map((file) => [path.extname(file) || file, file]));
     expect([...kinds.keys()]).toEqual(expect.arrayContaining(["ENGINE", "MANIFEST"]));
     for (const file of kinds.values()) {
-      const copy = copyOf(dir, "flipped");
+      const copy = copyFolder(dir, "flipped");
       const target = path.join(copy, file);
       const bytes = fs.readFileSync(target);
       // In the ENGINE file, corrupt the first word. A changed engine name or format number would
       // look like a valid folder of another engine.
-      const at = file === "ENGINE" ? 3 : Math.floor(bytes.length * 0.6);
-      bytes[at]! ^= 4;
+      const offset = file === "ENGINE" ? 3 : Math.floor(bytes.length * 0.6);
+      bytes[offset]! ^= 4;
       fs.writeFileSync(target, bytes);
       const { exit, err, document } = await verify(copy);
-      expect(exit, `${name}, ${file}, bit 2 of byte ${at}: ${err}`).toBe(1);
+      expect(exit, `${name}, ${file}, bit 2 of byte ${offset}: ${err}`).toBe(1);
       const found = document!.problems.filter((problem) => problem.file === target);
       expect(found.length, `${file}: ${JSON.stringify(document)}`).toBeGreaterThan(0);
       const isSideFile = file.endsWith(".hint");
@@ -106,7 +107,7 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   });
 
   test("still reports other damage if the manifest is damaged or missing", async () => {
-    const copy = copyOf(dir, "bad-manifest");
+    const copy = copyFolder(dir, "bad-manifest");
     const manifest = path.join(copy, "MANIFEST");
     const names = fs.readdirSync(copy).filter((file) => /^\d+\.(log|sst|snap)$/.test(file));
     const sizeOf = (file: string): number => fs.statSync(file).size;
@@ -125,7 +126,7 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   });
 
   test("reports a missing ENGINE file as damage, and suggests repair", async () => {
-    const copy = copyOf(dir, "unmarked");
+    const copy = copyFolder(dir, "unmarked");
     const file = path.join(copy, "ENGINE");
     fs.rmSync(file);
     const { exit, document } = await verify(copy);
@@ -136,9 +137,9 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   test("reports a torn tail and an orphaned file after a crash as notes, not damage", async () => {
     const crashed = path.join(root, `${name}-crashed`);
     const engine = await openEngine(name, { dir: crashed, background: "inline" });
-    await engine.put(key(1), new Uint8Array(50).fill(1));
+    await engine.put(encodeKey(1), new Uint8Array(50).fill(1));
     const log = fs.readdirSync(crashed).find((file) => file.endsWith(".log"))!;
-    const copy = copyOf(crashed, "copy");
+    const copy = copyFolder(crashed, "copy");
     await engine.close();
     const { document: killed } = await verify(copy);
     expect(killed!.notes, "preallocated log space must not cause a note").toEqual([]);
@@ -161,7 +162,7 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   });
 
   test("rejects a newer format, and names it", async () => {
-    const copy = copyOf(dir, "newer");
+    const copy = copyFolder(dir, "newer");
     fs.writeFileSync(path.join(copy, "ENGINE"), `ringbench-engine ${name} 99\n`);
     const { exit, err, document } = await verify(copy);
     expect(exit).toBe(70);
@@ -170,7 +171,7 @@ describe.each(CHECKABLE)("verify on a %s folder", (name) => {
   });
 
   test("does not create a missing lock file", async () => {
-    const copy = copyOf(dir, "unlocked");
+    const copy = copyFolder(dir, "unlocked");
     fs.rmSync(path.join(copy, "LOCK"));
     expect((await verify(copy)).exit).toBe(0);
     expect(fs.existsSync(path.join(copy, "LOCK"))).toBe(false);
@@ -191,7 +192,7 @@ test("verify names every damaged file, even though the store cannot be opened", 
   const dir = path.join(root, "several");
   const settings = { segmentSizeBytes: 64 * 1024 };
   const engine = await openEngine("hashlog", { dir, settings, background: "inline" });
-  for (let i = 0; i < 600; i++) await engine.put(key(i), new Uint8Array(400).fill(i));
+  for (let i = 0; i < 600; i++) await engine.put(encodeKey(i), new Uint8Array(400).fill(i));
   await engine.close();
   for (const name of fs.readdirSync(dir)) {
     if (name.endsWith(".hint")) fs.rmSync(path.join(dir, name));
@@ -233,7 +234,7 @@ describe("verify on an unsupported path", () => {
   test("rejects a native store, which has no read-only check", async () => {
     const dir = path.join(root, "sqlite");
     const engine = await openEngine("sqlite", { dir });
-    await engine.put(key(1), key(2));
+    await engine.put(encodeKey(1), encodeKey(2));
     await engine.close();
     const { exit, err } = await verify(dir);
     expect(exit).toBe(64);

@@ -216,9 +216,9 @@ describe("a status line", () => {
 
   test("has a time estimate while the pace is known and work remains", () => {
     const { display, screen, wait } = setUp();
-    const show = (seconds: number, share: number) => {
+    const show = (seconds: number, fraction: number) => {
       wait(seconds);
-      display.showStatus("runs", share);
+      display.showStatus("runs", fraction);
       return screen()[0]!.replace(/\[.*\] /, "");
     };
     // The time before the first status, such as that of a build, does not count.

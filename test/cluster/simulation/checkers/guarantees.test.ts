@@ -110,7 +110,7 @@ describe("the checker of response metadata", () => {
     const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "put", key },
       call: 0,
-      recordCompletion: 1,
+      completion: 1,
       coordinator: "n1",
       attempts: 1,
       requestSettings: shape.requestSettings,
@@ -182,7 +182,7 @@ describe("the checker of LOCAL levels", () => {
     const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k" },
       call: 0,
-      recordCompletion: 1,
+      completion: 1,
       coordinator: "a1",
       attempts: 1,
       requestSettings: shape.requestSettings,

@@ -105,7 +105,7 @@ test("the responders of a multi-key read must form a quorum for each key", () =>
     const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k0", alsoKeys: ["k1"] },
       call: 0,
-      recordCompletion: 1,
+      completion: 1,
       coordinator: "n1",
       attempts: 1,
       requestSettings: shape.requestSettings,

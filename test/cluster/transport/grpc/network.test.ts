@@ -137,7 +137,7 @@ describe("nodes connected by gRPC streams", () => {
     const received = receiveTexts(a, 1);
     const { network } = await open("c", "c", undefined, true);
     await network.connect(a.address);
-    network.applyFields([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
+    network.addAddresses([{ id: "b", address: "elsewhere:1", sinceMs: 9e15 }]);
     network.send("a", Uint8Array.of(Kind.get));
     await received;
     expect(a.network.getAddress("b")).toBeUndefined();
@@ -199,7 +199,7 @@ describe("nodes connected by gRPC streams", () => {
   test("report whether a peer is connected, and dial it if it is not", async () => {
     const [a, b] = [await open("a"), await open("b")];
     expect(a.network.checkConnection("b")).toBe(false);
-    a.network.applyFields([{ id: "b", address: b.address, sinceMs: 1 }]);
+    a.network.addAddresses([{ id: "b", address: b.address, sinceMs: 1 }]);
     while (!a.network.checkConnection("b")) await waitForTick();
     while (!b.network.checkConnection("a")) await waitForTick();
   });

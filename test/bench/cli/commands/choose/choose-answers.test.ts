@@ -8,13 +8,13 @@ import { OPS_PER_SEC } from "../../../../../reports/analysis/metrics.ts";
 import { findProblem } from "../../../../../reports/analysis/validity.ts";
 import type { Choice } from "../../../../../reports/model/choice.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
-import { askChoose } from "./ask-choose.ts";
+import { parseChooseArgs } from "./parse-choose-args.ts";
 
-const ask = (...args: string[]) => askChoose(args, "results");
+const parseQuestions = (...args: string[]) => parseChooseArgs(args, "results");
 
 test("lists expand to all combinations, except for --need, --engines and --memory", () => {
-  const words = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
-  const shared = [
+  const sweptArgs = ["--clients", "1,16", "--value", "400,4KiB", "--durability", "os,os"];
+  const sharedArgs = [
     "--need",
     "disk < 1 GB, cpu < 1 ms",
     "--engines",
@@ -22,7 +22,7 @@ test("lists expand to all combinations, except for --need, --engines and --memor
     "--memory",
     "1GB,2GB",
   ];
-  const asked = ask(...words, ...shared);
+  const asked = parseQuestions(...sweptArgs, ...sharedArgs);
   expect(asked.map(({ factors }) => factors)).toEqual([
     { value: "400", clients: "1" },
     { value: "400", clients: "16" },
@@ -32,21 +32,21 @@ test("lists expand to all combinations, except for --need, --engines and --memor
   const { run, workload, requirements, engines, bounds } = asked[3]!;
   expect([run.load.clients, workload.valueBytes]).toEqual([16, 4096]);
   expect([requirements, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
-  expect(ask().map(({ factors }) => factors)).toEqual([{}]);
+  expect(parseQuestions().map(({ factors }) => factors)).toEqual([{}]);
 });
 
 test("factors keep their command-line order, because row names are built from them", () => {
-  const [first] = ask("--clients", "1,16", "--data", "1MB,2MB");
+  const [first] = parseQuestions("--clients", "1,16", "--data", "1MB,2MB");
   expect(Object.keys(first!.factors)).toEqual(["clients", "data"]);
 });
 
-function answered(value: string, over: Partial<Choice>): AnsweredQuestion {
-  const [asked] = ask();
+function createAnsweredQuestion(value: string, overrides: Partial<Choice>): AnsweredQuestion {
+  const [asked] = parseQuestions();
   const rows = ["lsm", "lmdb"].map((engine) => ({ engine, opsPerSec: 90 }));
   const choice = { answer: { engines: ["lsm"], text: "Recommended: lsm." }, rows, starts: 4 };
   return {
     asked: { ...asked!, factors: { value }, skipped: [] },
-    choice: { ...choice, pairs: [], equal: [], undecided: [], ...over },
+    choice: { ...choice, pairs: [], equal: [], undecided: [], ...overrides },
     rows: [],
   };
 }
@@ -57,7 +57,7 @@ test("a row whose reads found no records stays unusable after it is renamed", ()
     return { ...each, returns: { NOT_FOUND: each.count } };
   });
   const { rows } = describeResult([
-    { ...answered("1", {}), rows: [row, { ...row, perOperation }] },
+    { ...createAnsweredQuestion("1", {}), rows: [row, { ...row, perOperation }] },
   ]);
   expect(rows.map((each) => [each.benchmark, findProblem([each], OPS_PER_SEC)?.kind])).toEqual([
     ["value 1", undefined],
@@ -68,10 +68,10 @@ test("a row whose reads found no records stays unusable after it is renamed", ()
 test("each answer is headed by its settings, and the summary table shows confidence", () => {
   const none = { engines: [], text: "No engine meets the requirements." };
   const answers = [
-    answered("1", {}),
-    answered("2", { undecided: [["lmdb", "lsm"]] }),
-    answered("3", { rows: [{ engine: "lsm" }] }),
-    answered("4", { answer: none }),
+    createAnsweredQuestion("1", {}),
+    createAnsweredQuestion("2", { undecided: [["lmdb", "lsm"]] }),
+    createAnsweredQuestion("3", { rows: [{ engine: "lsm" }] }),
+    createAnsweredQuestion("4", { answer: none }),
   ];
   expect(formatAnswer(answers[0]!)).toMatch(/^value 1:\nRecommended: lsm\.\n/);
   const lines = formatAnswerTable(answers).trimEnd().split("\n");

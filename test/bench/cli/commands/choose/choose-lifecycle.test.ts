@@ -16,13 +16,13 @@ const SMALL = ["--reads", "100%", "--data", "10kB", "--seconds", "1"];
 test("a dry run of choose starts no server, runs no trial and writes no files", async () => {
   const [dir, fake] = [newDir(), createFakeExecutor()];
   const start = vi.spyOn(LOCAL_KINDS.redis, "start").mockRejectedValue(new Error("started"));
-  const places = ["--keep", path.join(dir, "keep"), "--out", path.join(dir, "out")];
+  const dirArgs = ["--keep", path.join(dir, "keep"), "--out", path.join(dir, "out")];
   const args = ["choose", ...SMALL, "--engines", "lsm", "--store", "redis", "--value", "100,200"];
-  const text = await cliWith(fake, ...args, ...places, "--dry-run");
+  const text = await cliWith(fake, ...args, ...dirArgs, "--dry-run");
   expect(text, text.err).toMatchObject({ exit: 0 });
   expect(text.out).toMatch(/^2 configurations x 2 engines x 4 trials take about /);
   expect(text.out).toMatch(/^value 200: 100 % reads.*\n {2}engines: lsm, redis$/m);
-  const json = await cliWith(fake, ...args, ...places, "--dry-run", "--json");
+  const json = await cliWith(fake, ...args, ...dirArgs, "--dry-run", "--json");
   const runs: PlannedRun[] = JSON.parse(json.out).runs;
   expect(runs.map(({ engine, workload }) => `${engine} ${workload.valueBytes}`)).toEqual([
     "lsm 100",
@@ -59,8 +59,8 @@ test("an engine whose operations fail is excluded, and another one is recommende
 
 test("choose exits with 2 and writes no result if every engine is excluded", async () => {
   const dir = newDir();
-  const places = ["--dir", path.join(dir, "data"), "--out", path.join(dir, "out")];
-  const args = [...SMALL, "--engines", "lmdb", "--durability", "memory", ...places, "--json"];
+  const dirArgs = ["--dir", path.join(dir, "data"), "--out", path.join(dir, "out")];
+  const args = [...SMALL, "--engines", "lmdb", "--durability", "memory", ...dirArgs, "--json"];
   const { exit, out } = await cliWith(createFakeExecutor(), "choose", ...args);
   expect([exit, out, fs.readdirSync(dir)]).toEqual([2, "", []]);
 });

@@ -9,85 +9,98 @@ import { buildGrowthTable } from "../../../../../reports/text/choice-growth.ts";
 import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli } from "../../run-cli.ts";
-import { askChoose } from "./ask-choose.ts";
+import { parseChooseArgs } from "./parse-choose-args.ts";
 
 const GIB = 2 ** 30;
 
 afterEach(() => void vi.restoreAllMocks());
 
 /** Parses the arguments of `choose` on a mocked machine with 10 GiB of free disk space. */
-function ask(...words: string[]) {
+function parseQuestion(...args: string[]) {
   vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
-  return askChoose(words, newDir())[0]!;
+  return parseChooseArgs(args, newDir())[0]!;
 }
 
 test("data too large for the disk is scaled down, along with memory, cache and records", () => {
-  const asked = ask("--data", "16GB", "--memory", "8GB,4GB");
+  const asked = parseQuestion("--data", "16GB", "--memory", "8GB,4GB");
   const { dataBytes, bounds, workload, run, scale } = scaleToFitDisk(asked, 2);
-  const share = dataBytes / (16 * GIB);
-  expect(share).toBeCloseTo(0.1, 3);
+  const fraction = dataBytes / (16 * GIB);
+  expect(fraction).toBeCloseTo(0.1, 3);
   expect(bounds.map(({ memoryBytes }) => memoryBytes / dataBytes)).toEqual([0.5, 0.25]);
   expect(run.cacheBytes / dataBytes).toBe(0.125);
-  expect(workload.records / asked.workload.records).toBeCloseTo(share, 6);
+  expect(workload.records / asked.workload.records).toBeCloseTo(fraction, 6);
   expect(scale).toMatchObject({ asked: { dataBytes: 16 * GIB }, measured: { dataBytes } });
-  expect(scaleToFitDisk(ask("--data", "2GB", "--memory", "1GB"), 2).scale).toBeUndefined();
+  expect(
+    scaleToFitDisk(parseQuestion("--data", "2GB", "--memory", "1GB"), 2).scale,
+  ).toBeUndefined();
 });
 
 test.each([
   [[], "requires --memory"],
   [["--memory", "8GB", "--need", "disk < 20 GB"], '"disk < 20 GB"'],
   [["--memory", "8GB", "--store", "redis"], "remove --store"],
-])("with %j the data set cannot be scaled down", (words, cure) => {
-  const asked = scaleToFitDisk(ask("--data", "16GB", ...words), 2);
+])("with %j the data set cannot be scaled down", (args, advice) => {
+  const asked = scaleToFitDisk(parseQuestion("--data", "16GB", ...args), 2);
   expect(() => checkDisk(asked, 2)).toThrow("--data 2048MB would fit");
-  expect(() => ask("--data", "16GB", "--scale-to", "1GB", ...words)).toThrow(cure);
+  expect(() => parseQuestion("--data", "16GB", "--scale-to", "1GB", ...args)).toThrow(advice);
 });
 
 test("profiles that would fill the disk are rejected, with the number that would fit", () => {
-  expect(() => checkDisk(ask("--data", "1GB"), 9, true)).toThrow("3 of the profiles would");
-  expect(() => checkDisk(ask("--data", "1GB"), 4, true)).not.toThrow();
+  expect(() => checkDisk(parseQuestion("--data", "1GB"), 9, true)).toThrow(
+    "3 of the profiles would",
+  );
+  expect(() => checkDisk(parseQuestion("--data", "1GB"), 4, true)).not.toThrow();
 });
 
 /**
  * Builds an engine's measurement at one data size, from the memory and reopen time of each trial.
  */
-function sized(dataGiB: number, memoryMiB: readonly number[], reopenMs: readonly number[]) {
+function createMeasurement(
+  dataGiB: number,
+  memoryMiB: readonly number[],
+  reopenMs: readonly number[],
+) {
   const dataBytes = dataGiB * GIB;
-  const startRows = memoryMiB.map((each, i) => {
-    const peakMemoryBytes = each * 2 ** 20;
+  const trialRows = memoryMiB.map((mebibytes, i) => {
+    const peakMemoryBytes = mebibytes * 2 ** 20;
     return { engine: "e", peakMemoryBytes, diskBytes: 2 * dataBytes, reopenMs: reopenMs[i]! };
   });
-  return { dataBytes, rows: [startRows[0]!], trialRows: startRows };
+  return { dataBytes, rows: [trialRows[0]!], trialRows };
 }
 
-const lineOf = (choice: Choice) =>
+const formatGrowthRow = (choice: Choice) =>
   buildGrowthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
 
 test("growth is a range of slopes between two sizes, used to extrapolate a scaled run", () => {
-  const whole = sized(3, [2048, 2038, 2058], [90, 90, 90]);
-  const growth = estimateGrowth(sized(1, [1024, 1024, 1024], [100, 100, 100]), whole);
+  const fullSize = createMeasurement(3, [2048, 2038, 2058], [90, 90, 90]);
+  const growth = estimateGrowth(
+    createMeasurement(1, [1024, 1024, 1024], [100, 100, 100]),
+    fullSize,
+  );
   expect(growth!.rows[0]!.perGiB).toEqual({
     peakMemoryBytes: GIB / 2,
     diskBytes: 2 * GIB,
     reopenMs: 0,
   });
-  const choice = { rows: whole.rows, growth } as Choice;
+  const choice = { rows: fullSize.rows, growth } as Choice;
   // Student's t is 4.30 for three trials: 4.30 x 10 MiB / sqrt(3) over 2 GiB is 12.4 MiB.
-  expect(lineOf(choice)).toBe("e,+500 MiB to +524 MiB,+2.00 GiB,not measurable");
+  expect(formatGrowthRow(choice)).toBe("e,+500 MiB to +524 MiB,+2.00 GiB,not measurable");
   const measured = { dataBytes: 3 * GIB, memoryBytes: 4 * GIB, cacheBytes: GIB };
   const asked = { dataBytes: 9 * GIB, memoryBytes: 12 * GIB, cacheBytes: 3 * GIB };
   const scaled = { ...choice, scale: { asked, measured } };
-  expect(lineOf(scaled)).toBe("e,6.93 GiB to 7.07 GiB,18.0 GiB,not measurable");
+  expect(formatGrowthRow(scaled)).toBe("e,6.93 GiB to 7.07 GiB,18.0 GiB,not measurable");
 });
 
 test.each([-7, 0, 7])(
   "a difference of %d within the spread of the trials is not measurable",
-  (more) => {
+  (difference) => {
     const around = (middle: number) => [middle, middle - 10, middle + 10];
-    const whole = sized(2, around(120 + more), around(50 + more));
-    const growth = estimateGrowth(sized(1, around(120), around(50)), whole);
-    const [, memory, , reopen] = lineOf({ rows: whole.rows, growth } as Choice).split(",");
+    const fullSize = createMeasurement(2, around(120 + difference), around(50 + difference));
+    const growth = estimateGrowth(createMeasurement(1, around(120), around(50)), fullSize);
+    const [, memory, , reopen] = formatGrowthRow({ rows: fullSize.rows, growth } as Choice).split(
+      ",",
+    );
     for (const cell of [memory, reopen]) expect(cell).toMatch(/^not measurable \(up to \+\d/);
   },
 );
@@ -95,15 +108,15 @@ test.each([-7, 0, 7])(
 test("growth in a result without ranges is shown as approximate", () => {
   const rows = [{ engine: "e", perGiB: { peakMemoryBytes: 0, diskBytes: GIB } }];
   const growth = { fromDataBytes: GIB, toDataBytes: 2 * GIB, rows };
-  expect(lineOf({ growth } as Choice)).toBe("e,not measurable,about +1.00 GiB,–");
+  expect(formatGrowthRow({ growth } as Choice)).toBe("e,not measurable,about +1.00 GiB,–");
 });
 
 test("--growth measures a smaller store too, and finds that files grow with the data", async () => {
   const dir = newDir();
   repeatFirstTrials();
-  const words = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
-  const places = ["--dir", path.join(dir, "data"), "--out", dir];
-  const run = await cli("choose", ...words, "--growth", "on", ...places, "--json");
+  const args = ["--reads", "100%", "--data", "4MB", "--seconds", "1", "--engines", "hashlog"];
+  const dirArgs = ["--dir", path.join(dir, "data"), "--out", dir];
+  const run = await cli("choose", ...args, "--growth", "on", ...dirArgs, "--json");
   const { growth } = choiceSchema.parse(JSON.parse(run.out));
   expect(growth!.toDataBytes / growth!.fromDataBytes).toBeCloseTo(4, 1);
   expect(growth!.rows[0]!.perGiB.diskBytes! / GIB).toBeCloseTo(1.1, 0);

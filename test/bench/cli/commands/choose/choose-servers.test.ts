@@ -35,13 +35,13 @@ test("--cold is rejected for a database server", async () => {
 
 test("if one server fails to stop, the others are stopped and the data is removed", async () => {
   const folder = path.join(os.tmpdir(), `ringbench-unending-${process.pid}`);
-  const ended: string[] = [];
+  const stopped: string[] = [];
   const start = vi.spyOn(LOCAL_KINDS.redis, "start");
   start.mockImplementation(async (dir, { durability }) => {
     fs.mkdirSync(dir);
     const close = async () => {
       if (durability === "os") throw new Error("the server did not stop");
-      ended.push(durability);
+      stopped.push(durability);
     };
     return { address: "", close } as never;
   });
@@ -50,7 +50,7 @@ test("if one server fails to stop, the others are stopped and the data is remove
     await started.resolveAddress("redis", durability);
   start.mockRestore();
   await expect(started.close()).rejects.toThrow("the server did not stop");
-  expect(ended).toEqual(["group"]);
+  expect(stopped).toEqual(["group"]);
   expect(fs.existsSync(folder)).toBe(false);
 });
 
@@ -61,8 +61,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     const shape = { replicas: 0, durability: "os" } as const;
     let servers: LocalServers;
     beforeAll(async () => {
-      const world = { clock: systemClock, timer: systemTimer };
-      servers = await startLocalRedis(path.join(dir, "redis"), shape, world);
+      const deps = { clock: systemClock, timer: systemTimer };
+      servers = await startLocalRedis(path.join(dir, "redis"), shape, deps);
     });
     afterAll(async () => {
       await servers.close();
@@ -90,8 +90,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(run.records[0]!.changes!.inserted).toBeGreaterThan(0);
       const [redis] = buildChoice(run.records, { workload: "mix" }).rows;
       expect(redis).toMatchObject({ address: servers.address, opsPerSec: expect.any(Number) });
-      const unknown = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];
-      expect(Object.keys(redis!).filter((name) => unknown.includes(name))).toEqual([]);
+      const unmeasured = ["cpuNsPerOperation", "peakMemoryBytes", "diskBytes", "reopenMs"];
+      expect(Object.keys(redis!).filter((name) => unmeasured.includes(name))).toEqual([]);
       const size = () => sendRedisCommand(Number(new URL(servers.address).port), "DBSIZE");
       expect(await size()).not.toMatch(/^:0\r/);
       await clearServers(context, found);
@@ -100,11 +100,11 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("a database given by name only is started, and stops with the command", async () => {
       const folder = path.join(dir, "started");
-      const world = { ...context, clock: systemClock, timer: systemTimer };
-      const started = new StartedServers(world, folder);
+      const deps = { ...context, clock: systemClock, timer: systemTimer };
+      const started = new StartedServers(deps, folder);
       const asked = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
-      const [first] = (await connectServers(world, asked, started)).found;
-      const [second] = (await connectServers(world, asked, started)).found;
+      const [first] = (await connectServers(deps, asked, started)).found;
+      const [second] = (await connectServers(deps, asked, started)).found;
       const address = first!.server!.store.address!;
       expect(second!.server!.store.address).toBe(address);
       const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");

@@ -18,7 +18,7 @@ const SMALL = ["--reads", "100%", "--data", "100kB", "--seconds", "1"];
  * Writes an engine module whose gets block for 2 ms (hundreds of times their normal cost), unless
  * its `slow` setting is false.
  */
-function slowEngine(dir: string): string {
+function writeSlowEngine(dir: string): string {
   return writeEngineVariant(
     dir,
     "slow",
@@ -39,10 +39,10 @@ function slowEngine(dir: string): string {
 
 test("--try finds a better profile, and outputs flags, a report and a runnable file", async () => {
   const dir = newDir();
-  const [engine, out, keep] = [slowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
+  const [engine, out, keep] = [writeSlowEngine(dir), path.join(dir, "out"), path.join(dir, "keep")];
   repeatFirstTrials();
-  const words = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
-  const run = await cli("choose", ...SMALL, ...words);
+  const args = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
+  const run = await cli("choose", ...SMALL, ...args);
   // The stores of the confirmation run are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
   expect(run.err).toMatch(/2 profiles and a confirmation run: about .*proof: loading 2 of 2/s);
@@ -84,8 +84,8 @@ test.each([
   ["--try --engines lsm --data 900TB", "9 stores need"],
   ["--engines lsm --profiles fuse", "--profiles requires --try"],
   ["--engines lsm,compaction=tiered", "does not name an engine"],
-])("choose %s is rejected before anything is loaded", async (words, cause) => {
-  const { exit, err } = await cli("choose", ...words.split(" "), "--dir", newDir());
+])("choose %s is rejected before anything is loaded", async (args, cause) => {
+  const { exit, err } = await cli("choose", ...args.split(" "), "--dir", newDir());
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(cause) });
   expect(err).not.toContain("loading");
 });
@@ -102,8 +102,8 @@ test("parseVariant splits an engine name, which may contain spaces, from its set
 test("a rerun applies per-engine settings, but requires --allow-code for modules", async () => {
   const dir = newDir();
   const fake = createFakeExecutor();
-  const words = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];
-  await cliWith(fake, "choose", ...SMALL, ...words, "--out", dir);
+  const args = ["--engines", "lsm compaction=tiered", "--dir", path.join(dir, "data")];
+  await cliWith(fake, "choose", ...SMALL, ...args, "--out", dir);
   const file = path.join(dir, "result.json");
   const again = ["run", file, "--out", path.join(dir, "again")];
   expect(await cliWith(fake, ...again)).toMatchObject({

@@ -14,14 +14,14 @@ import { createFakeExecutor } from "../../../../support/fake-executor.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-choose-"));
-const data = ["--dir", path.join(dir, "data")];
+const dataDirArgs = ["--dir", path.join(dir, "data")];
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 test("choose prints its answer as one JSON document, and saves it in the report", async () => {
   const out = path.join(dir, "report");
-  const words = ["--reads", "100%", "--data", "1MB", "--seconds", "1", "--engines", "lmdb"];
+  const args = ["--reads", "100%", "--data", "1MB", "--seconds", "1", "--engines", "lmdb"];
   const keep = path.join(dir, "stores");
-  const run = await cli("choose", ...words, "--keep", keep, "--out", out, "--json");
+  const run = await cli("choose", ...args, "--keep", keep, "--out", out, "--json");
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 1 store") });
   const choice = choiceSchema.parse(JSON.parse(run.out));
   expect(choice.answer.engines).toEqual(["lmdb"]);
@@ -29,19 +29,19 @@ test("choose prints its answer as one JSON document, and saves it in the report"
   const [row] = choice.rows;
   expect(row!.opsPerSec).toBeGreaterThan(0);
   expect(row!.readP99Ns).toBeGreaterThan(choice.harness!.readP99Ns!);
-  const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
-  expect(kept.choices).toEqual({ mix: choice });
-  await expectAsRecorded("choose", { exit: run.exit, document: kept, isTimed: true });
-  expect(kept.rows.map(({ run }) => run)).toEqual(kept.rows.map((_, start) => start + 1));
+  const saved = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect(saved.choices).toEqual({ mix: choice });
+  await expectAsRecorded("choose", { exit: run.exit, document: saved, isTimed: true });
+  expect(saved.rows.map(({ run }) => run)).toEqual(saved.rows.map((_, trial) => trial + 1));
   expect(fs.readdirSync(dir)).toEqual(["report", "stores"]);
   expect(fs.readdirSync(keep).toSorted()).toEqual(["LOCK", "lmdb-1", "ringbench-stores"]);
 });
 
 test("each value of a list gets its own answer, in the document and in the report", async () => {
   const out = path.join(dir, "several");
-  const words = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
+  const args = ["--reads", "100%", "--data", "100kB", "--seconds", "1", "--engines", "hashlog"];
   const lists = ["--value", "100,1KiB", "--out", out, "--json"];
-  const run = await cliWith(createFakeExecutor(), "choose", ...words, ...lists, ...data);
+  const run = await cliWith(createFakeExecutor(), "choose", ...args, ...lists, ...dataDirArgs);
   expect(run).toMatchObject({
     exit: 0,
     err: expect.stringContaining("2 configurations x 1 engine"),
@@ -54,61 +54,64 @@ test("each value of a list gets its own answer, in the document and in the repor
     { factors: { value: "100" }, config: { valueBytes: 100 }, answer },
     { factors: { value: "1KiB" }, config: { valueBytes: 1024 }, answer },
   ]);
-  const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
-  expect(Object.keys(kept.choices!)).toEqual(["value 100", "value 1KiB"]);
-  expect(kept.config).toMatchObject({ valueBytes: [100, 1024], clients: 1 });
+  const saved = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
+  expect(Object.keys(saved.choices!)).toEqual(["value 100", "value 1KiB"]);
+  expect(saved.config).toMatchObject({ valueBytes: [100, 1024], clients: 1 });
   const sizes = new Set(
-    kept.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
+    saved.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
   );
   expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
   // When the result is rerun, the answers are identified by their flag names.
-  expect(resolveSettingName("value", groupIntoCells(kept.rows))).toBe("value");
+  expect(resolveSettingName("value", groupIntoCells(saved.rows))).toBe("value");
 });
 
 test("Ctrl-C during loading stops choose immediately and removes its data", async () => {
   const main = path.resolve("bench/cli/main.ts");
-  const words = ["choose", "--data", "4GB", "--engines", "hashlog", ...data];
-  const child = spawn(process.execPath, [main, ...words], { stdio: ["ignore", "ignore", "pipe"] });
-  let said = "";
+  const args = ["choose", "--data", "4GB", "--engines", "hashlog", ...dataDirArgs];
+  const child = spawn(process.execPath, [main, ...args], { stdio: ["ignore", "ignore", "pipe"] });
+  let stderr = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said += text;
+    stderr += text;
     if (text.includes("loading")) child.kill("SIGINT");
   });
   const [code] = await once(child, "exit");
-  expect({ code, said }).toEqual({ code: 130, said: expect.stringContaining("no recommendation") });
+  expect({ code, said: stderr }).toEqual({
+    code: 130,
+    said: expect.stringContaining("no recommendation"),
+  });
   expect(fs.existsSync(path.join(dir, "data"))).toBe(false);
 });
 
 test("a saved question can be modified by flags, and rerun with choose or run", async () => {
   const file = path.join(dir, "question.yaml");
-  const words = ["--reads", "90%", "--data", "900TB", "--engines", "lsm,lmdb", "--save", file];
-  expect((await cli("choose", ...words, ...data)).err).toContain("2 engines need");
-  const kept = { reads: "90%", data: "900TB", engines: ["lsm", "lmdb"] };
-  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: kept });
+  const args = ["--reads", "90%", "--data", "900TB", "--engines", "lsm,lmdb", "--save", file];
+  expect((await cli("choose", ...args, ...dataDirArgs)).err).toContain("2 engines need");
+  const saved = { reads: "90%", data: "900TB", engines: ["lsm", "lmdb"] };
+  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: saved });
   expect((await cli("run", file)).err).toContain("2 engines need");
-  const varied = await cli("choose", file, "--engines", "lmdb", ...data);
+  const varied = await cli("choose", file, "--engines", "lmdb", ...dataDirArgs);
   expect(varied.err).toContain("one engine needs");
-  const needy = ["--need", "memory < 1 MB", "--save", file];
-  await cli("choose", file, ...needy, ...data);
-  await cli("choose", file, "--need", "none", "--save", file, ...data);
-  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: { ...kept, need: "none" } });
+  const requirementArgs = ["--need", "memory < 1 MB", "--save", file];
+  await cli("choose", file, ...requirementArgs, ...dataDirArgs);
+  await cli("choose", file, "--need", "none", "--save", file, ...dataDirArgs);
+  expect(parse(fs.readFileSync(file, "utf8"))).toEqual({ choose: { ...saved, need: "none" } });
   fs.writeFileSync(file, "choose: {reeds: 80%}\n");
-  const { exit, err } = await cli("choose", file, ...data);
+  const { exit, err } = await cli("choose", file, ...dataDirArgs);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("reads") });
 });
 
 test("--save does not overwrite a file that is not a saved question", async () => {
   const file = path.join(dir, "mine.txt");
   fs.writeFileSync(file, "mine");
-  const { exit, err } = await cli("choose", "--save", file, ...data);
+  const { exit, err } = await cli("choose", "--save", file, ...dataDirArgs);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("choose another") });
   expect(fs.readFileSync(file, "utf8")).toBe("mine");
 });
 
 test("choose --cores rejects a single-threaded engine by name, before loading data", async () => {
   const mine = writeSingleThreadedEngine(dir);
-  const words = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
-  const { exit, err } = await cli("choose", ...words, ...data);
+  const args = ["--data", "1MB", "--engines", `lmdb,${mine}`, "--clients", "2", "--cores", "2"];
+  const { exit, err } = await cli("choose", ...args, ...dataDirArgs);
   expect({ exit, err }).toEqual({
     exit: 64,
     err: expect.stringContaining("mine.mjs: only one thread"),
@@ -137,7 +140,7 @@ test.each([
   ["--keep stores", "--keep and --dir cannot be used together"],
   ["--trace /no/such/file", "no such file"],
   ["--trace x.csv --reads 80%", "remove --reads"],
-])("choose %s is rejected before anything is loaded", async (words, reason) => {
-  const { exit, err } = await cli("choose", ...words.split(" "), ...data);
+])("choose %s is rejected before anything is loaded", async (args, reason) => {
+  const { exit, err } = await cli("choose", ...args.split(" "), ...dataDirArgs);
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining(reason) });
 });

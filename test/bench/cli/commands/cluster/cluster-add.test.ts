@@ -8,27 +8,27 @@ import { findNodePid, readNodeList } from "../../../../../bench/stores/process-c
 import { clusterDown, clusterUp, stopAllClusters } from "../../../../support/cluster.ts";
 import { cli } from "../../run-cli.ts";
 
-let room = "";
+let tempDir = "";
 let dir = "";
 
 beforeEach(() => {
-  room = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-add-"));
-  dir = path.join(room, "data");
+  tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-add-"));
+  dir = path.join(tempDir, "data");
 });
 
 afterEach(async () => {
   await stopAllClusters();
-  fs.rmSync(room, { recursive: true, force: true });
+  fs.rmSync(tempDir, { recursive: true, force: true });
 });
 
-const add = (...words: string[]) => cli("cluster", "add", "--dir", dir, ...words);
+const runClusterAdd = (...args: string[]) => cli("cluster", "add", "--dir", dir, ...args);
 
 test("an added node owns part of the ring, and stops with the other nodes", async () => {
   const { nodes, ended } = await clusterUp(dir, "--nodes", "2", "--n", "2");
   const { address } = nodes[0]!;
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 
-  const added = await add("--json");
+  const added = await runClusterAdd("--json");
   expect(added, added.err).toMatchObject({ exit: 0 });
   const node = JSON.parse(added.out);
   expect(node).toMatchObject({ id: "n3", dc: "dc1", pid: findNodePid(dir, "n3") });
@@ -39,7 +39,7 @@ test("an added node owns part of the ring, and stops with the other nodes", asyn
   expect(await cli("get", "k", "--cluster", node.address)).toMatchObject({ out: "v\n" });
 
   // A node that the cluster rejects leaves no files behind.
-  const refused = await add("--dc", "elsewhere");
+  const refused = await runClusterAdd("--dc", "elsewhere");
   expect(refused).toMatchObject({ exit: 70, out: "" });
   expect(refused.err).toContain("CLUSTER_CHANGE: n4 is in data centre elsewhere");
   expect(readNodeList(dir).map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
@@ -47,28 +47,28 @@ test("an added node owns part of the ring, and stops with the other nodes", asyn
 
   // A copy of the folder is not linked to the processes, so `cluster down` on the copy fails and
   // lists the nodes that are still running.
-  const moved = path.join(room, "moved");
+  const moved = path.join(tempDir, "moved");
   fs.cpSync(dir, moved, { recursive: true });
-  const strangers = await cli("cluster", "down", "--dir", moved);
-  expect(strangers).toMatchObject({ exit: 64 });
-  for (const { id, address: at } of readNodeList(dir))
-    expect(strangers.err).toContain(`${id} at ${at}`);
+  const downFromCopy = await cli("cluster", "down", "--dir", moved);
+  expect(downFromCopy).toMatchObject({ exit: 64 });
+  for (const { id, address: nodeAddress } of readNodeList(dir))
+    expect(downFromCopy.err).toContain(`${id} at ${nodeAddress}`);
 
-  const downed = await clusterDown(dir);
-  expect(downed).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
+  const downResult = await clusterDown(dir);
+  expect(downResult).toMatchObject({ exit: 0, out: expect.stringContaining("are down") });
   expect(readNodeList(dir).filter(({ id }) => findNodePid(dir, id) !== undefined)).toEqual([]);
   // `cluster up`, which monitors the nodes, did not mistake a joining node for one that exited.
   expect((await ended).err).not.toContain("has exited");
 });
 
 test("cluster add fails without a running cluster, or with an invalid capacity", async () => {
-  expect((await add()).err).toContain("contains no cluster");
+  expect((await runClusterAdd()).err).toContain("contains no cluster");
   await clusterUp(dir, "--nodes", "1");
   await clusterDown(dir);
-  const stopped = await add();
+  const stopped = await runClusterAdd();
   expect(stopped).toMatchObject({ exit: 64 });
   expect(stopped.err).toMatch(/no node in .* is running.*cluster up --dir/);
-  expect((await add("--capacity", "much")).err).toContain(
+  expect((await runClusterAdd("--capacity", "much")).err).toContain(
     "--capacity must be a positive number, got much",
   );
 });

@@ -21,23 +21,23 @@ const HOST = "127.0.0.1";
 
 let dir = "";
 /** The folders of two clusters. */
-let a = "";
-let b = "";
+let dirA = "";
+let dirB = "";
 const servers: net.Server[] = [];
 
 beforeEach(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-up-"));
-  a = path.join(dir, "a");
-  b = path.join(dir, "b");
+  dirA = path.join(dir, "a");
+  dirB = path.join(dir, "b");
 });
 
 afterEach(async () => {
   await stopAllClusters();
-  await endListening();
+  await closeServers();
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-async function endListening(): Promise<void> {
+async function closeServers(): Promise<void> {
   for (const server of servers.splice(0)) await new Promise((resolve) => server.close(resolve));
 }
 
@@ -53,7 +53,7 @@ function listen(port: number): Promise<number | undefined> {
 }
 
 /** Occupies a port whose predecessor (port - 1) is free, and returns the occupied port. */
-async function takenPort(): Promise<number> {
+async function occupyPort(): Promise<number> {
   for (;;) {
     const port = await listen(0);
     const before = await listen(port! - 1);
@@ -63,14 +63,14 @@ async function takenPort(): Promise<number> {
   }
 }
 
-function portsOf({ nodes }: Pick<ProcessCluster, "nodes">): number[] {
+function listPorts({ nodes }: Pick<ProcessCluster, "nodes">): number[] {
   return nodes.map(({ address }) => Number(address.split(":").at(-1)));
 }
 
 /** Runs `cluster up` in a child process, as a user would, until `interrupt` sends Ctrl-C. */
-async function upAside(folder: string, ...words: string[]) {
-  const all = ["cluster", "up", "--engine", "memory", "--dir", folder, ...words, "--json"];
-  const child = spawn(process.execPath, [MAIN, ...all], { stdio: ["ignore", "pipe", "inherit"] });
+async function upInChildProcess(folder: string, ...args: string[]) {
+  const argv = ["cluster", "up", "--engine", "memory", "--dir", folder, ...args, "--json"];
+  const child = spawn(process.execPath, [MAIN, ...argv], { stdio: ["ignore", "pipe", "inherit"] });
   const ended = new Promise<number | null>((resolve) => child.once("close", resolve));
   const line = new Promise<string>((resolve) => child.stdout.once("data", resolve));
   const first = await Promise.race([line, ended.then((exit) => `{"exit":${exit},"nodes":[]}`)]);
@@ -83,86 +83,88 @@ async function upAside(folder: string, ...words: string[]) {
 
 describe("port selection", () => {
   test("fails and names the busy port if a port requested by --port is in use", async () => {
-    const taken = await takenPort();
-    const { exit, err } = await clusterUp(a, "--nodes", "2", "--port", String(taken - 1));
+    const taken = await occupyPort();
+    const { exit, err } = await clusterUp(dirA, "--nodes", "2", "--port", String(taken - 1));
     expect(exit).toBe(64);
     expect(err).toContain(`in use: ${taken};`);
-    expect(fs.existsSync(a)).toBe(false);
+    expect(fs.existsSync(dirA)).toBe(false);
   });
 
   test("uses the next free ports by default, even if two clusters start at once", async () => {
     // If this fails, another process holds the port, which serves the test equally well.
     await listen(7101);
-    const [here, aside] = await Promise.all([
-      clusterUp(a, "--nodes", "2"),
-      upAside(b, "--nodes", "2"),
+    const [inProcess, inChild] = await Promise.all([
+      clusterUp(dirA, "--nodes", "2"),
+      upInChildProcess(dirB, "--nodes", "2"),
     ]);
-    const ports = portsOf(here);
+    const ports = listPorts(inProcess);
     expect(Math.min(...ports)).toBeGreaterThan(7101);
-    expect(here.err).toContain(
+    expect(inProcess.err).toContain(
       `some ports from 7101 upwards are in use: using ports ${ports.join(", ")}`,
     );
-    expect(here.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
-    expect(new Set([...ports, ...portsOf(aside)]).size).toBe(4);
-    expect(await aside.interrupt()).toBe(0);
-    expect(aside.nodes.filter(({ id }) => findNodePid(b, id) !== undefined)).toEqual([]);
+    expect(inProcess.address).toMatch(new RegExp(`@${HOST}:${ports[0]}$`));
+    expect(new Set([...ports, ...listPorts(inChild)]).size).toBe(4);
+    expect(await inChild.interrupt()).toBe(0);
+    expect(inChild.nodes.filter(({ id }) => findNodePid(dirB, id) !== undefined)).toEqual([]);
   });
 });
 
 test("cluster up rejects the folder of a store, and leaves it unchanged", async () => {
-  fs.mkdirSync(a);
-  fs.writeFileSync(path.join(a, "ENGINE"), "");
-  const { exit, err } = await clusterUp(a, "--nodes", "1");
+  fs.mkdirSync(dirA);
+  fs.writeFileSync(path.join(dirA, "ENGINE"), "");
+  const { exit, err } = await clusterUp(dirA, "--nodes", "1");
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("choose another") });
-  expect(fs.readdirSync(a)).toEqual(["ENGINE"]);
+  expect(fs.readdirSync(dirA)).toEqual(["ENGINE"]);
 });
 
 test("a failed cluster up leaves no settings behind that would affect a retry", async () => {
-  const port = ["--port", String((await takenPort()) - 1)];
-  const unknown = await clusterUp(a, "--nodes", "1", "--engine", "lsmm", ...port);
+  const port = ["--port", String((await occupyPort()) - 1)];
+  const unknown = await clusterUp(dirA, "--nodes", "1", "--engine", "lsmm", ...port);
   expect(unknown).toMatchObject({
     exit: 64,
     err: expect.stringContaining('unknown engine "lsmm"'),
   });
-  const empty = await clusterUp(a, "--nodes", "1", "--engine", "null", ...port);
+  const empty = await clusterUp(dirA, "--nodes", "1", "--engine", "null", ...port);
   expect(empty.err).toContain(
     "engine null cannot be used for cluster nodes, which require persistence and scans",
   );
   const weak = ["--engine", "sqlite", "--durability", "memory"];
-  const { exit, err } = await clusterUp(a, "--nodes", "1", ...weak, ...port);
+  const { exit, err } = await clusterUp(dirA, "--nodes", "1", ...weak, ...port);
   expect(exit).toBe(70);
   expect(err).toContain("does not support durability memory");
-  expect(fs.readdirSync(a)).toEqual([]);
-  expect((await clusterUp(a, "--nodes", "1", ...port)).exit).toBeUndefined();
+  expect(fs.readdirSync(dirA)).toEqual([]);
+  expect((await clusterUp(dirA, "--nodes", "1", ...port)).exit).toBeUndefined();
 });
 
 test("a cluster folder works with a relative path, and keeps its data when moved", async () => {
-  const port = ["--port", String((await takenPort()) - 1)];
-  const spaced = path.relative("", `${a} of mine`);
+  const port = ["--port", String((await occupyPort()) - 1)];
+  const spaced = path.relative("", `${dirA} of mine`);
   const { address } = await clusterUp(spaced, "--nodes", "1", "--engine", "lsm", ...port);
   expect(await cli("put", "k", "kept", "--cluster", address)).toMatchObject({ exit: 0 });
   // The suggested command quotes the folder name for the shell.
   const { exit, err } = await clusterUp(spaced);
   expect(exit).toBe(64);
-  const cure = /stop them with `ringbench (cluster down --dir .*)`/.exec(err)![1];
-  const words = execFileSync("sh", ["-c", `printf '%s\\n' ${cure}`], { encoding: "utf8" });
-  expect(words).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
+  const suggestedCommand = /stop them with `ringbench (cluster down --dir .*)`/.exec(err)![1];
+  const args = execFileSync("sh", ["-c", `printf '%s\\n' ${suggestedCommand}`], {
+    encoding: "utf8",
+  });
+  expect(args).toBe(`cluster\ndown\n--dir\n${spaced}\n`);
   await clusterDown(spaced);
-  fs.renameSync(spaced, b);
-  expect(await clusterUp(b)).toMatchObject({ address });
+  fs.renameSync(spaced, dirB);
+  expect(await clusterUp(dirB)).toMatchObject({ address });
   expect(await cli("get", "k", "--cluster", address)).toMatchObject({ out: "kept\n" });
   expect(fs.existsSync(spaced)).toBe(false);
 });
 
 test("a folder created before clusters had unique names still starts", async () => {
-  const port = (await takenPort()) - 1;
+  const port = (await occupyPort()) - 1;
   const address = `${HOST}:${port}`;
   const nodes = [{ id: "n1", address, dc: "dc1" }];
   const settings = {
     id: "n1",
     listen: address,
     advertise: address,
-    dir: path.join(a, "n1", "data"),
+    dir: path.join(dirA, "n1", "data"),
     dc: "dc1",
     cluster: "ringbench",
     engine: "memory",
@@ -170,27 +172,27 @@ test("a folder created before clusters had unique names still starts", async () 
     nodes,
     keyspaces: [{ name: "data", replicas: { dc1: 1 }, durability: "os", conflicts: "dvv" }],
   };
-  fs.mkdirSync(path.join(a, "n1"), { recursive: true });
-  fs.writeFileSync(path.join(a, "n1", "node.yaml"), JSON.stringify(settings));
-  fs.writeFileSync(path.join(a, "cluster.json"), JSON.stringify({ nodes }));
-  expect((await clusterUp(a)).address).toBe(`ringbench@${address}`);
+  fs.mkdirSync(path.join(dirA, "n1"), { recursive: true });
+  fs.writeFileSync(path.join(dirA, "n1", "node.yaml"), JSON.stringify(settings));
+  fs.writeFileSync(path.join(dirA, "cluster.json"), JSON.stringify({ nodes }));
+  expect((await clusterUp(dirA)).address).toBe(`ringbench@${address}`);
   expect(await cli("put", "k", "v", "--cluster", address)).toMatchObject({ exit: 0 });
 });
 
 test("a cluster that reuses another cluster's address rejects that cluster's clients", async () => {
-  const port = (await takenPort()) - 1;
-  const first = await clusterUp(a, "--nodes", "1", "--port", String(port));
+  const port = (await occupyPort()) - 1;
+  const first = await clusterUp(dirA, "--nodes", "1", "--port", String(port));
   expect(await cli("put", "k", "of a", "--cluster", first.address)).toMatchObject({ exit: 0 });
-  await clusterDown(a);
-  const second = await clusterUp(b, "--nodes", "1", "--port", String(port));
+  await clusterDown(dirA);
+  const second = await clusterUp(dirB, "--nodes", "1", "--port", String(port));
   const [firstName, secondName] = [first, second].map(({ address }) => address.split("@")[0]!);
   expect(secondName).not.toBe(firstName);
-  for (const words of [
+  for (const args of [
     ["put", "k", "v"],
     ["get", "k"],
     ["cluster", "status"],
   ]) {
-    const { exit, err } = await cli(...words, "--cluster", first.address);
+    const { exit, err } = await cli(...args, "--cluster", first.address);
     expect(exit).toBe(70);
     expect(err).toMatch(/^ringbench: CLUSTER_REFUSED: /);
     expect(err).toContain(`this address belongs to cluster ${secondName}, not ${firstName}: `);
@@ -199,12 +201,12 @@ test("a cluster that reuses another cluster's address rejects that cluster's cli
   expect(await cli("get", "k", "--cluster", `${HOST}:${port}`)).toMatchObject({ exit: 1, out: "" });
   expect(await cli("put", "k", "of b", "--cluster", second.address)).toMatchObject({ exit: 0 });
   // The first cluster reports that its port is in use, and keeps its name on another port.
-  const { exit, err } = await clusterUp(a);
+  const { exit, err } = await clusterUp(dirA);
   expect(exit).toBe(64);
   expect(err).toContain(`are in use: ${port} (n1);`);
-  const other = (await takenPort()) - 1;
-  const moved = await clusterUp(a, "--port", String(other));
+  const other = (await occupyPort()) - 1;
+  const moved = await clusterUp(dirA, "--port", String(other));
   expect(moved.address).toBe(`${firstName}@${HOST}:${other}`);
-  expect(portsOf(moved)).toEqual([other]);
+  expect(listPorts(moved)).toEqual([other]);
   expect(await cli("get", "k", "--cluster", moved.address)).toMatchObject({ out: "of a\n" });
 });

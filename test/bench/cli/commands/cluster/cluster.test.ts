@@ -72,11 +72,13 @@ describe("an in-process cluster", () => {
     expect(exit).toBe(0);
     const { engine, clean, stores, recordsChecked } = JSON.parse(out);
     expect([engine, clean]).toEqual(["cluster:memory:nodes=3:n=3:dvv", true]);
-    const data = stores.filter((each: { dir: string }) => each.dir.includes("keyspaces"));
-    expect(data.map((each: { dir: string }) => path.relative(folder, each.dir))).toEqual(
-      ["n1", "n2", "n3"].map((node) => path.join(node, "keyspaces", "ycsb", "data")),
+    const data = stores.filter((storeReport: { dir: string }) =>
+      storeReport.dir.includes("keyspaces"),
     );
-    for (const each of data) expect(each.recordsChecked).toBeGreaterThanOrEqual(100);
+    expect(
+      data.map((storeReport: { dir: string }) => path.relative(folder, storeReport.dir)),
+    ).toEqual(["n1", "n2", "n3"].map((node) => path.join(node, "keyspaces", "ycsb", "data")));
+    for (const storeReport of data) expect(storeReport.recordsChecked).toBeGreaterThanOrEqual(100);
     expect(recordsChecked).toBeGreaterThanOrEqual(300);
     const [log] = fs.readdirSync(data[1].dir).filter((name: string) => name.endsWith(".log"));
     const file = path.join(data[1].dir, log!);
@@ -92,11 +94,11 @@ describe("an in-process cluster", () => {
   });
 
   test("gets its own rows in `engines`, after the rows of the single engines", async () => {
-    const what = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
+    const selection = ["--engines", "memory,null", "--suite", "ycsb", "--benchmarks", "workloadb"];
     const size = ["--records", "100", "--operations", "200", "--value-size", "50"];
     const shape = ["--nodes", "3", "--r", "1,2", "--w", "1,2", "--concurrency", "4"];
     const { exit, out, err } = await cli(
-      ...["engines", ...what, ...size, ...shape, "--dir", dir, "--json"],
+      ...["engines", ...selection, ...size, ...shape, "--dir", dir, "--json"],
     );
     expect(exit).toBe(0);
     const { rows, skipped, config } = resultSchema.parse(JSON.parse(out));
@@ -106,8 +108,8 @@ describe("an in-process cluster", () => {
     expect(config.engines).toEqual(["memory", "null"]);
     expect(Object.keys(config.cluster as object)).toEqual(names.slice(2));
     expect(rows.map(({ cluster }) => cluster?.r)).toEqual([undefined, undefined, 1, 2]);
-    const left = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
-    expect(skipped.map(({ engine }) => engine)).toEqual(left);
+    const skippedNames = ["null x3 n3 r1 w1", "null x3 n3 r2 w2"];
+    expect(skipped.map(({ engine }) => engine)).toEqual(skippedNames);
     expect(err).toContain(
       "skipping engine null x3 n3 r1 w1: engine null cannot be used for cluster nodes",
     );

@@ -14,15 +14,15 @@ import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+const encode = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 test.skipIf(!isNightly)(
   "nightly: the cluster scales out and in without losing writes",
   async () => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-elastic-"));
     const scaling = ["--autoscale", "3..6", "--node-requests", "300"];
-    const words = ["cluster", "up", "--nodes", "3", "--engine", "memory", "--dir", dir, "--json"];
-    const up = spawn(process.execPath, [MAIN, ...words, ...scaling], {
+    const args = ["cluster", "up", "--nodes", "3", "--engine", "memory", "--dir", dir, "--json"];
+    const up = spawn(process.execPath, [MAIN, ...args, ...scaling], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     const ended = new Promise((resolve) => up.once("exit", resolve));
@@ -31,33 +31,33 @@ test.skipIf(!isNightly)(
         up.stdout.once("data", (line) => resolve(JSON.parse(String(line))));
       });
       const { address } = nodes[0]!;
-      const world = createRuntimeWithoutNetwork("client-of-the-ramp", {
+      const runtime = createRuntimeWithoutNetwork("client-of-the-ramp", {
         clock: systemClock,
         timer: systemTimer,
       });
       const { client, close } = await connect(
-        { ...world, turns: systemTimer },
+        { ...runtime, turns: systemTimer },
         { addresses: [address] },
       );
-      const members = async (): Promise<number> => {
+      const countMembers = async (): Promise<number> => {
         const { out } = await cli("cluster", "status", "--cluster", address, "--json");
         return JSON.parse(out).members.length;
       };
       let written = 0;
-      let isLoaded = true;
-      const load = async (): Promise<void> => {
-        while (isLoaded) {
+      let isUnderLoad = true;
+      const writeUntilStopped = async (): Promise<void> => {
+        while (isUnderLoad) {
           const key = `key ${written++}`;
-          await client.put("data", bytes(key), bytes(key));
+          await client.put("data", encode(key), encode(key));
         }
       };
-      const loads = Array.from({ length: 4 }, load);
-      while ((await members()) <= 3);
-      isLoaded = false;
-      await Promise.all(loads);
-      while ((await members()) > 3);
+      const writers = Array.from({ length: 4 }, writeUntilStopped);
+      while ((await countMembers()) <= 3);
+      isUnderLoad = false;
+      await Promise.all(writers);
+      while ((await countMembers()) > 3);
       for (let i = 0; i < written; i++) {
-        const { values } = await client.get("data", bytes(`key ${i}`));
+        const { values } = await client.get("data", encode(`key ${i}`));
         expect(values.map((value) => new TextDecoder().decode(value))).toEqual([`key ${i}`]);
       }
       close();

@@ -14,12 +14,12 @@ import { loadSync } from "@grpc/proto-loader";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { wallClockMs } from "../../../../../engines/storage/machine.ts";
 import { clusterDown, clusterUp, type ProcessCluster } from "../../../../support/cluster.ts";
-import { cli, heardCli } from "../../run-cli.ts";
+import { cli, runCliWithListener } from "../../run-cli.ts";
 
 const PROTO = path.resolve("cluster/transport/grpc/ringbench.proto");
 
 /** Polls slowly, because each status request uses CPU time that concurrent tests need. */
-const TIMES = { timeout: 600_000, interval: 100 };
+const POLLING = { timeout: 600_000, interval: 100 };
 
 let dir = "";
 let cluster: ProcessCluster;
@@ -41,45 +41,45 @@ afterAll(async () => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function ask(...words: string[]) {
-  return cli(...words, "--cluster", cluster.nodes[0]!.address);
+function runOnCluster(...args: string[]) {
+  return cli(...args, "--cluster", cluster.nodes[0]!.address);
 }
 
 describe("a cluster of processes", () => {
   test("serves puts, gets, scans and deletes, and reads through any node", async () => {
     expect(cluster.nodes.map(({ id }) => id)).toEqual(["n1", "n2", "n3"]);
-    expect(await ask("put", "k", "v")).toMatchObject({ exit: 0, out: "" });
+    expect(await runOnCluster("put", "k", "v")).toMatchObject({ exit: 0, out: "" });
     for (const { address } of cluster.nodes) {
       const { out } = await cli("get", "k", "--cluster", address, "--json");
       expect(JSON.parse(out)).toMatchObject({ key: "k", values: ["v"] });
     }
-    expect((await ask("scan")).out).toBe("k\tv\n");
-    expect(await ask("delete", "k")).toMatchObject({ exit: 0 });
-    expect(await ask("get", "k")).toMatchObject({ exit: 1, out: "" });
+    expect((await runOnCluster("scan")).out).toBe("k\tv\n");
+    expect(await runOnCluster("delete", "k")).toMatchObject({ exit: 0 });
+    expect(await runOnCluster("get", "k")).toMatchObject({ exit: 1, out: "" });
   });
 
   test("drops below its replication factor only with --force, and reports the loss", async () => {
-    const lost = "requires 3 replicas in dc1, but only 2 would remain";
-    const refused = await ask("cluster", "leave", "n3");
+    const replicaWarning = "requires 3 replicas in dc1, but only 2 would remain";
+    const refused = await runOnCluster("cluster", "leave", "n3");
     expect(refused).toMatchObject({ exit: 70, out: "" });
-    expect(refused.err).toMatch(new RegExp(`CLUSTER_CHANGE: .*${lost}.*force`));
-    const forced = await ask("cluster", "leave", "n3", "--force", "--dry-run");
-    expect(forced).toMatchObject({ exit: 0, out: expect.stringContaining(lost) });
+    expect(refused.err).toMatch(new RegExp(`CLUSTER_CHANGE: .*${replicaWarning}.*force`));
+    const forced = await runOnCluster("cluster", "leave", "n3", "--force", "--dry-run");
+    expect(forced).toMatchObject({ exit: 0, out: expect.stringContaining(replicaWarning) });
   });
 
   test("stays available while a node is dead, reports it, and readmits it", async () => {
     const { id, pid, address } = cluster.nodes[1]!;
     process.kill(pid, "SIGKILL");
-    expect(await ask("put", "a", "1")).toMatchObject({ exit: 0 });
-    expect(await ask("get", "a", "--consistency", "QUORUM")).toMatchObject({ out: "1\n" });
+    expect(await runOnCluster("put", "a", "1")).toMatchObject({ exit: 0 });
+    expect(await runOnCluster("get", "a", "--consistency", "QUORUM")).toMatchObject({ out: "1\n" });
     const isUp = async (): Promise<boolean> => {
-      const { members } = JSON.parse((await ask("cluster", "status", "--json")).out);
+      const { members } = JSON.parse((await runOnCluster("cluster", "status", "--json")).out);
       return members.find((member: { readonly id: string }) => member.id === id).isUp;
     };
-    await vi.waitFor(async () => expect(await isUp()).toBe(false), TIMES);
+    await vi.waitFor(async () => expect(await isUp()).toBe(false), POLLING);
     const { out } = await cli("cluster", "start", id, "--dir", dir, "--json");
     expect(JSON.parse(out)).toMatchObject({ id, address });
-    await vi.waitFor(async () => expect(await isUp()).toBe(true), TIMES);
+    await vi.waitFor(async () => expect(await isUp()).toBe(true), POLLING);
     const back = await cli("get", "a", "--cluster", address, "--consistency", "ALL");
     expect(back).toMatchObject({ out: "1\n" });
   });
@@ -89,15 +89,15 @@ describe("a cluster of processes", () => {
     const out = path.join(dir, "report");
     const shape = ["--preset", "workloadb", "-p", "recordcount=500", "-p", "fieldcount=1"];
     const load = ["ycsb", "load", ...shape, "-threads", "64", "--json"];
-    expect(await ask(...load)).toMatchObject({ exit: 0 });
+    expect(await runOnCluster(...load)).toMatchObject({ exit: 0 });
     const size = ["-p", "operationcount=4000", "-threads", "64", "--out", out];
-    const words = ["ycsb", "run", ...shape, ...size, "--cluster", cluster.nodes[0]!.address];
+    const args = ["ycsb", "run", ...shape, ...size, "--cluster", cluster.nodes[0]!.address];
     let isKilled = false;
-    const run = await heardCli(({ err }) => {
+    const run = await runCliWithListener(({ err }) => {
       if (isKilled || !err.includes("starting ")) return;
       isKilled = true;
       process.kill(pid, "SIGKILL");
-    }, words);
+    }, args);
     expect(run.exit, run.err).toBe(0);
     const { rows } = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
     expect(rows[0]).toMatchObject({ errors: 0 });
@@ -149,10 +149,10 @@ describe("a cluster of processes", () => {
       expect((await call("get", { key: other })).values ?? []).toEqual([]);
     }
     const late = Buffer.from("written after the read");
-    const { context: nothingSeen } = await call("get", { key: late });
+    const { context: emptyContext } = await call("get", { key: late });
     await call("put", { key: late, value: Buffer.from("a") });
-    await call("put", { key: late, value: Buffer.from("b"), context: nothingSeen });
-    await call("delete", { key: late, context: nothingSeen });
+    await call("put", { key: late, value: Buffer.from("b"), context: emptyContext });
+    await call("delete", { key: late, context: emptyContext });
     expect((await call("get", { key: late })).values).toHaveLength(2);
     // Clients that want to wait indefinitely set a very distant deadline like this one.
     const deadline = wallClockMs() + 7 * 86_400_000;

@@ -96,7 +96,7 @@ describe("--stats-interval-seconds", () => {
     // A narrow space separates values from their units.
     return { lines: addTrial(), addTrial, text: () => text.replaceAll("\u202f", " ") };
   }
-  const at = (seconds: number, finished: number) =>
+  const createProgress = (seconds: number, finished: number) =>
     ({ finished, total: 0, elapsedNs: seconds * 1e9, opsPerSec: 0 }) as const;
 
   test("prints the operations since the last line and since the start", () => {
@@ -104,7 +104,7 @@ describe("--stats-interval-seconds", () => {
     lines.begin("hashlog readrandom", true);
     for (let tenth = 1; tenth <= 45; tenth++) {
       const finished = tenth <= 20 ? 1000 * tenth : 20_000 + 3000 * (tenth - 20);
-      lines.update(at(tenth / 10, finished));
+      lines.update(createProgress(tenth / 10, finished));
     }
     lines.end(undefined);
     expect(text().trimEnd().split("\n")).toEqual([
@@ -118,10 +118,10 @@ describe("--stats-interval-seconds", () => {
   test("counts each benchmark from its own start, and skips untimed phases", () => {
     const { lines, text } = setUp(1);
     lines.begin("hashlog fill", false);
-    lines.update(at(5, 100));
+    lines.update(createProgress(5, 100));
     lines.begin("hashlog readseq", true);
-    lines.update(at(0.9, 50));
-    lines.update(at(1.1, 110));
+    lines.update(createProgress(0.9, 50));
+    lines.update(createProgress(1.1, 110));
     expect(text()).toBe(
       "hashlog readseq: 1.1 s: 110 operations, 100 ops/s; 110 since the start, 100 ops/s\n",
     );
@@ -132,8 +132,8 @@ describe("--stats-interval-seconds", () => {
     const other = addTrial();
     lines.begin("hashlog readseq", true);
     other.begin("lsm readseq", true);
-    lines.update(at(1, 100));
-    other.update(at(1, 300));
+    lines.update(createProgress(1, 100));
+    other.update(createProgress(1, 300));
     expect(text().trimEnd().split("\n")).toEqual([
       "hashlog readseq: 1.0 s: 100 operations, 100 ops/s; 100 since the start, 100 ops/s",
       "lsm readseq: 1.0 s: 300 operations, 300 ops/s; 300 since the start, 300 ops/s",
@@ -147,16 +147,16 @@ describe("--stats-interval-seconds", () => {
 });
 
 describe("the line of engine statistics", () => {
-  const group = (...stats: Row["stats"][]) =>
+  const createGroup = (...stats: Row["stats"][]) =>
     ({ rows: stats.map((each) => ({ stats: each, perOperation: [] })) }) as unknown as Parameters<
       typeof formatStatsLine
     >[0];
 
-  const lineOf = (...stats: Row["stats"][]) =>
-    formatStatsLine(group(...stats)).replaceAll("\u202f", " ");
+  const formatLine = (...stats: Row["stats"][]) =>
+    formatStatsLine(createGroup(...stats)).replaceAll("\u202f", " ");
 
   test("shows the median over the runs of each available statistic", () => {
-    const one = {
+    const typical = {
       writeAmplification: 2,
       spaceAmplification: 1.25,
       stalls: 4,
@@ -169,14 +169,18 @@ describe("the line of engine statistics", () => {
     const line =
       "amplification: write 2.00, space 1.25; stalls: 4, 3.00 ms in total; " +
       "cache hits: 90.0 %; filter false positives: 0.90 %";
-    expect(lineOf(one)).toBe(line);
-    const others = [{ ...one, writeAmplification: 1 }, one, { ...one, writeAmplification: 9 }];
-    expect(lineOf(...others)).toBe(line);
+    expect(formatLine(typical)).toBe(line);
+    const runs = [
+      { ...typical, writeAmplification: 1 },
+      typical,
+      { ...typical, writeAmplification: 9 },
+    ];
+    expect(formatLine(...runs)).toBe(line);
   });
 
   test("shows the keys found and the bytes returned, over all runs", () => {
-    const row = (hits: number) => {
-      const returns = { OK: hits, NOT_FOUND: 1000 - hits };
+    const row = (hitCount: number) => {
+      const returns = { OK: hitCount, NOT_FOUND: 1000 - hitCount };
       return {
         // A fifth of these bytes were read during the warm-up.
         stats: { userBytesRead: 2560 },
@@ -192,9 +196,9 @@ describe("the line of engine statistics", () => {
   });
 
   test("omits an unavailable statistic instead of showing 0", () => {
-    expect(formatStatsLine(group({}))).toBe("");
-    expect(formatStatsLine(group({ diskBytes: 5, cacheHits: 3 }))).toBe("");
-    expect(formatStatsLine(group({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
-    expect(formatStatsLine(group({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
+    expect(formatStatsLine(createGroup({}))).toBe("");
+    expect(formatStatsLine(createGroup({ diskBytes: 5, cacheHits: 3 }))).toBe("");
+    expect(formatStatsLine(createGroup({ cacheHits: 0, cacheMisses: 0 }))).toBe("");
+    expect(formatStatsLine(createGroup({ stalls: 0, stallNs: 0 }))).toBe("stalls: 0");
   });
 });

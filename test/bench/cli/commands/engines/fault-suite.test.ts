@@ -19,24 +19,24 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const TINY = path.resolve("docs/examples/tiny-engine.ts");
 /** The line of the example engine that throws on a record that is not valid JSON. */
-const LOUD =
+const STRICT_PARSING =
   "apply(JSON.parse(new TextDecoder().decode(bytes.subarray(sizeBytes, end))), values, compress);";
 /** The planted bug: invalid records are silently skipped. */
-const SILENT = `{ try { ${LOUD} } catch {} }`;
+const LENIENT_PARSING = `{ try { ${STRICT_PARSING} } catch {} }`;
 
-function silentEngine(): string {
+function writeLenientEngine(): string {
   const text = fs.readFileSync(TINY, "utf8");
-  expect(text).toContain(LOUD);
+  expect(text).toContain(STRICT_PARSING);
   const file = path.join(root, "silent.mts");
-  fs.writeFileSync(file, text.replace(LOUD, SILENT));
+  fs.writeFileSync(file, text.replace(STRICT_PARSING, LENIENT_PARSING));
   return file;
 }
 
 test("a planted bug is found, and the printed command reproduces it", () => {
-  const mine = silentEngine();
-  const asked = ["engines", "--suite", "faults", "--engines", mine, "--dir", root];
-  const bytes = [
-    ...asked,
+  const engineFile = writeLenientEngine();
+  const suiteArgs = ["engines", "--suite", "faults", "--engines", engineFile, "--dir", root];
+  const changedByteArgs = [
+    ...suiteArgs,
     "--benchmarks",
     "changed byte",
     "--json",
@@ -44,20 +44,20 @@ test("a planted bug is found, and the printed command reproduces it", () => {
     path.join(root, "out"),
   ];
   // The first case changes a byte of the folder's marker file, which is detected.
-  const fine = runProgram(root, ...bytes, "--case", "0");
-  const [first] = faultResultSchema.parse(JSON.parse(fine.out)).rows;
+  const detected = runProgram(root, ...changedByteArgs, "--case", "0");
+  const [first] = faultResultSchema.parse(JSON.parse(detected.out)).rows;
   expect(first).toMatchObject({ engine: "tiny", cases: 1, detected: 1, wrongValue: 0 });
-  const bad = runProgram(root, ...bytes, "--case", "14");
+  const bad = runProgram(root, ...changedByteArgs, "--case", "14");
   const result = faultResultSchema.parse(JSON.parse(bad.out));
   const [row] = result.rows;
   expect(countIncorrectOutcomes(row!)).toBe(1);
   expect(formatFaultResult(result)).toContain("wrong or missing data without an error");
   const { what, command } = row!.example!;
   expect(command).toContain(
-    ` engines --suite faults --engines ${mine} --benchmarks 'changed byte' --case 14 ` +
+    ` engines --suite faults --engines ${engineFile} --benchmarks 'changed byte' --case 14 ` +
       "--durability os --seed 1",
   );
-  const again = runProgram(root, ...asked, "--benchmarks", "changed byte", "--case", "14");
+  const again = runProgram(root, ...suiteArgs, "--benchmarks", "changed byte", "--case", "14");
   expect(again.out).toContain(what);
   const page = fs.readFileSync(path.join(root, "out", "report.html"), "utf8");
   const { what: sentence, meaning } = FAULTS["changed byte"];
@@ -66,30 +66,34 @@ test("a planted bug is found, and the printed command reproduces it", () => {
 
 test("flags that have no effect and unknown faults are rejected", async () => {
   const suite = ["engines", "--suite", "faults"];
-  const said = async (...words: string[]) => (await cli(...suite, ...words)).err;
-  expect(await said("--records", "5")).toContain("--records has no effect with --suite faults");
-  expect(await said("--benchmarks", "fire")).toContain('unknown fault "fire"');
-  expect(await said("--case", "3")).toContain("--case requires exactly one engine and one fault");
+  const getStderr = async (...args: string[]) => (await cli(...suite, ...args)).err;
+  expect(await getStderr("--records", "5")).toContain(
+    "--records has no effect with --suite faults",
+  );
+  expect(await getStderr("--benchmarks", "fire")).toContain('unknown fault "fire"');
+  expect(await getStderr("--case", "3")).toContain(
+    "--case requires exactly one engine and one fault",
+  );
   const other = await cli("engines", "--case", "3");
   expect(other.err).toContain("--case requires --suite faults");
 });
 
 /** Runs the fault "cut file" on the `lsm` engine. */
-function tried(...words: string[]) {
+function runCutFileFault(...args: string[]) {
   const suite = ["engines", "--suite", "faults", "--engines", "lsm", "--dir", root];
-  return cli(...suite, "--benchmarks", "cut file", ...words);
+  return cli(...suite, "--benchmarks", "cut file", ...args);
 }
 
 test("the printed command includes the engine settings", async () => {
-  const set = ["--setting", "lsm.blockBytes=512", "--setting", "lsm.level0Trigger=3"];
-  const { out } = await tried("--case", "1", ...set);
-  expect(out).toContain(` --seed 1 ${set.join(" ")}\n`);
+  const settingArgs = ["--setting", "lsm.blockBytes=512", "--setting", "lsm.level0Trigger=3"];
+  const { out } = await runCutFileFault("--case", "1", ...settingArgs);
+  expect(out).toContain(` --seed 1 ${settingArgs.join(" ")}\n`);
   expect(out).toMatch(/cut file {2}1 of [\d,]+ /);
   expect(out).toContain("\nSeed: 1\n");
 });
 
 test("durability memory is rejected, because it guarantees nothing after a kill", async () => {
-  const { exit, err } = await tried("--durability", "memory");
+  const { exit, err } = await runCutFileFault("--durability", "memory");
   expect(exit).toBe(64);
   expect(err).toContain(
     "guarantees nothing after a kill, so lost writes would not be violations; use os, group",
@@ -97,7 +101,7 @@ test("durability memory is rejected, because it guarantees nothing after a kill"
 });
 
 test("an out-of-range --case is rejected with the number of cases", async () => {
-  const { exit, err } = await tried("--case", "5000000");
+  const { exit, err } = await runCutFileFault("--case", "5000000");
   expect(exit).toBe(64);
   expect(err).toMatch(
     /--case must be from 0 to \d+, got 5000000: fault "cut file" has [\d,]+ cases for lsm/,
@@ -107,8 +111,8 @@ test("an out-of-range --case is rejected with the number of cases", async () => 
 test("a fault without any checkable case exits with 2 instead of passing", () => {
   // The only file that changes is the log, which is open.
   const suite = ["engines", "--suite", "faults", "--engines", TINY, "--dir", root];
-  for (const words of [[], ["--case", "0"]]) {
-    const { exit, out } = runProgram(root, ...suite, "--benchmarks", "older file", ...words);
+  for (const args of [[], ["--case", "0"]]) {
+    const { exit, out } = runProgram(root, ...suite, "--benchmarks", "older file", ...args);
     expect(exit).toBe(2);
     expect(out).toMatch(/^No cases were run\./);
     expect(out).toContain(
@@ -120,7 +124,7 @@ test("a fault without any checkable case exits with 2 instead of passing", () =>
 
 test("`report` regenerates the HTML page of the fault suite", async () => {
   const out = path.join(root, "faults");
-  await tried("--case", "1", "--out", out);
+  await runCutFileFault("--case", "1", "--out", out);
   const page = path.join(out, "report.html");
   const before = fs.readFileSync(page, "utf8");
   expect(before).toMatch(/<td>1 of [\d,]+<\/td>/);

@@ -20,10 +20,10 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 afterEach(() => vi.restoreAllMocks());
 
 const SUITE = ["--suite", "ycsb", "--benchmarks", "workloada,workloadc", "--records", "50"];
-const TWICE = ["--engines", "memory,hashlog", ...SUITE, "--repeat", "2"];
+const TWO_REPEATS = ["--engines", "memory,hashlog", ...SUITE, "--repeat", "2"];
 
-let folders = 0;
-const nameFolder = () => path.join(dir, `out-${++folders}`);
+let folderCount = 0;
+const createFolderName = () => path.join(dir, `out-${++folderCount}`);
 const read = (out: string, name: string) => fs.readFileSync(path.join(out, name), "utf8");
 const readResult = (out: string) => parseResult(read(out, "result.json"));
 const listNames = (rows: readonly Row[]) => {
@@ -31,28 +31,35 @@ const listNames = (rows: readonly Row[]) => {
 };
 
 /**
- * Runs `engines` on a fake executor, and sends Ctrl-C during each run that the predicate selects.
+ * Runs `runEngines` on a fake executor, and sends Ctrl-C during each run that the predicate
+ * selects.
  */
-async function engines(args: readonly string[], out: string, isLast = (_: PlannedRun) => false) {
-  const others = process.listeners("SIGINT");
+async function runEngines(
+  args: readonly string[],
+  out: string,
+  shouldInterrupt = (_: PlannedRun) => false,
+) {
+  const existingListeners = process.listeners("SIGINT");
   const onRun = (run: PlannedRun) => {
-    if (!isLast(run)) return;
-    const own = process.listeners("SIGINT").filter((listener) => !others.includes(listener));
-    for (const listener of own) listener("SIGINT");
+    if (!shouldInterrupt(run)) return;
+    const commandListeners = process
+      .listeners("SIGINT")
+      .filter((listener) => !existingListeners.includes(listener));
+    for (const listener of commandListeners) listener("SIGINT");
   };
   const fake = createFakeExecutor({ onRun });
   // With a frozen clock, repeated signals count as a single interrupt.
   const context = { executeTrial: fake.executeTrial, clock: { now: () => 0 } };
-  const ended = await cliWith(context, "engines", ...args, "--out", out);
+  const outcome = await cliWith(context, "engines", ...args, "--out", out);
   const trials = fake.trials.map(({ runs: [run] }) => `${run!.engine} ${run!.repeat}`).sort();
-  return { ...ended, trials };
+  return { ...outcome, trials };
 }
 
-async function interruptInSecondRound(args = TWICE) {
-  const out = nameFolder();
-  const ended = await engines(args, out, ({ repeat }) => repeat === 2);
-  expect(ended.exit).toBe(130);
-  return { ...ended, folder: out };
+async function interruptInSecondRound(args = TWO_REPEATS) {
+  const out = createFolderName();
+  const outcome = await runEngines(args, out, ({ repeat }) => repeat === 2);
+  expect(outcome.exit).toBe(130);
+  return { ...outcome, folder: out };
 }
 
 describe("an interrupted comparison", () => {
@@ -62,59 +69,59 @@ describe("an interrupted comparison", () => {
     expect(err).toContain("to resume, run: ringbench engines --engines memory,hashlog");
     const kept = readResult(folder).rows.filter(({ run }) => run === 1);
 
-    const resumed = await engines(TWICE, folder);
+    const resumed = await runEngines(TWO_REPEATS, folder);
     expect(resumed).toMatchObject({ exit: 0, trials: ["hashlog 2", "memory 2"] });
     expect(resumed.err).toContain("4 of them are already done");
     const result = readResult(folder);
     expect(result.rows.filter(({ run }) => run === 1)).toEqual(kept);
     expect(result.sessions!.map(({ rowCount }) => rowCount)).toEqual([4, 4]);
 
-    const other = nameFolder();
-    await engines(TWICE, other);
+    const other = createFolderName();
+    await runEngines(TWO_REPEATS, other);
     const { rows, config, experiment, title } = readResult(other);
     expect(listNames(result.rows)).toEqual(listNames(rows));
     expect(result).toMatchObject({ partial: false, config, experiment, title });
     expect(fs.readdirSync(folder)).toEqual(fs.readdirSync(other));
     expect(fs.readdirSync(folder).filter((name) => /^(runs\.jsonl|LOCK)$/.test(name))).toEqual([]);
 
-    const again = await engines(TWICE, folder);
+    const again = await runEngines(TWO_REPEATS, folder);
     expect(again).toMatchObject({ exit: 64, trials: [] });
     expect(again.err).toContain("already contains a result");
   });
 
   test("keeps the finished combinations of settings, even with a single repeat", async () => {
-    const out = nameFolder();
+    const out = createFolderName();
     const args = ["--engines", "memory", ...SUITE, "--value", "100,200", "--seed", "0"];
-    await engines(args, out, ({ workload }) => workload.valueBytes === 200);
-    expect(await engines(args, out)).toMatchObject({ exit: 0, trials: ["memory 1"] });
+    await runEngines(args, out, ({ workload }) => workload.valueBytes === 200);
+    expect(await runEngines(args, out)).toMatchObject({ exit: 0, trials: ["memory 1"] });
     expect(readResult(out).rows.map(({ valueBytes }) => valueBytes)).toEqual([100, 200, 100, 200]);
   });
 
   test("does not offer to resume if no store has finished", async () => {
-    const out = nameFolder();
-    const isLast = ({ workload }: PlannedRun) => workload.name === "workloadc";
-    const { exit, err } = await engines(["--engines", "memory", ...SUITE], out, isLast);
+    const out = createFolderName();
+    const shouldInterrupt = ({ workload }: PlannedRun) => workload.name === "workloadc";
+    const { exit, err } = await runEngines(["--engines", "memory", ...SUITE], out, shouldInterrupt);
     expect([exit, readResult(out).rows.length]).toEqual([130, 2]);
     expect(err).toContain("there is nothing to resume");
     expect(err).not.toContain("to resume, run");
     // Only the same command may replace the partial result.
     await expectRefused(["--engines", "hashlog", ...SUITE], out, /contains the runs of another/);
-    expect(await engines(["--engines", "memory", ...SUITE], out)).toMatchObject({ exit: 0 });
+    expect(await runEngines(["--engines", "memory", ...SUITE], out)).toMatchObject({ exit: 0 });
   });
 
   async function expectRefused(args: readonly string[], out: string, message: RegExp) {
     const files = () => [read(out, "runs.jsonl"), read(out, "result.json")];
     const before = files();
-    const { exit, err, trials } = await engines(args, out);
+    const { exit, err, trials } = await runEngines(args, out);
     expect(err).toMatch(message);
     expect([exit, trials, files()]).toEqual([64, [], before]);
   }
 
   test("cannot be resumed with other flags or on another machine", async () => {
     const { folder } = await interruptInSecondRound();
-    await expectRefused([...TWICE, "--clients", "2"], folder, /contains the runs of another/);
+    await expectRefused([...TWO_REPEATS, "--clients", "2"], folder, /contains the runs of another/);
     vi.spyOn(os, "totalmem").mockReturnValue(os.totalmem() + 2 ** 36);
-    await expectRefused(TWICE, folder, /another machine/);
+    await expectRefused(TWO_REPEATS, folder, /another machine/);
   });
 
   test("cannot be resumed after the code of an engine has changed", async () => {
@@ -135,7 +142,7 @@ describe("an interrupted comparison", () => {
   });
 
   test("resumes after kill -9, with a result that can be published", async () => {
-    const out = nameFolder();
+    const out = createFolderName();
     const marker = path.join(dir, "hang");
     fs.writeFileSync(marker, "");
     // The engine hangs once the journal contains a trial, so the kill can never arrive too late.
@@ -172,21 +179,24 @@ describe("an interrupted comparison", () => {
 });
 
 test("a failing store's remaining trials are skipped, and a rerun retries them", async () => {
-  const out = nameFolder();
-  const failed = await engines(TWICE, out, ({ engine }) => {
+  const out = createFolderName();
+  const failed = await runEngines(TWO_REPEATS, out, ({ engine }) => {
     if (engine === "hashlog") throw new Error("planted");
     return false;
   });
   expect(failed).toMatchObject({ exit: 70, trials: ["hashlog 1", "memory 1", "memory 2"] });
   expect(failed.err).toContain("skipping the remaining trials of hashlog: planted");
-  expect(await engines(TWICE, out)).toMatchObject({ exit: 0, trials: ["hashlog 1", "hashlog 2"] });
+  expect(await runEngines(TWO_REPEATS, out)).toMatchObject({
+    exit: 0,
+    trials: ["hashlog 1", "hashlog 2"],
+  });
 });
 
 describe("--dry-run", () => {
   test("lists the trials in order, starts no database and writes no files", async () => {
-    const folder = nameFolder();
-    const args = [...TWICE, "--store", "redis", "--seed", "0", "--dry-run"];
-    const { exit, out, err, trials } = await engines(args, folder);
+    const folder = createFolderName();
+    const args = [...TWO_REPEATS, "--store", "redis", "--seed", "0", "--dry-run"];
+    const { exit, out, err, trials } = await runEngines(args, folder);
     expect([exit, err, trials, fs.existsSync(folder)]).toEqual([0, "", [], false]);
     expect(out).toMatch(/^12 runs: 2 benchmarks on 3 stores, 2 times, interleaved; about \d+.s\n/);
     expect(
@@ -195,7 +205,7 @@ describe("--dry-run", () => {
   });
 
   test("prints every run with --json", async () => {
-    const { out } = await engines([...TWICE, "--dry-run", "--json"], nameFolder());
+    const { out } = await runEngines([...TWO_REPEATS, "--dry-run", "--json"], createFolderName());
     const { runs } = JSON.parse(out) as { runs: PlannedRun[] };
     const names = runs.map(
       ({ engine, workload, repeat }) => `${engine} ${workload.name} ${repeat}`,

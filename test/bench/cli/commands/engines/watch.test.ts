@@ -17,7 +17,7 @@ import { Terminal } from "../../terminal.ts";
 
 const MIB = 1024 * 1024;
 
-function stateOf(given: Partial<LiveState> = {}): LiveState {
+function createState(overrides: Partial<LiveState> = {}): LiveState {
   return {
     progress: { finished: 250, total: 1000, elapsedNs: 2e9, opsPerSec: 150 },
     meanOpsPerSec: 125,
@@ -50,20 +50,20 @@ function stateOf(given: Partial<LiveState> = {}): LiveState {
       ["flush", 12],
       ["compaction", 3],
     ]),
-    ...given,
+    ...overrides,
   };
 }
 
 /**
  * Replaces narrow no-break spaces with plain ones, so that the expected lines are easier to read.
  */
-function plain(lines: readonly string[]): string[] {
+function normaliseSpaces(lines: readonly string[]): string[] {
   return lines.map((line) => line.replaceAll("\u202f", " "));
 }
 
 describe("formatting of the live metrics", () => {
   test("formatWatchLines prints one line per group of metrics", () => {
-    expect(plain(formatWatchLines(stateOf()))).toEqual([
+    expect(normaliseSpaces(formatWatchLines(createState()))).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  memory         4.00 MiB: index 3.00 MiB, cache 1.00 MiB",
       "  disk           9.00 MiB in 3 files, dead 1.00 MiB, compaction debt 2.00 MiB",
@@ -77,7 +77,7 @@ describe("formatting of the live metrics", () => {
   });
 
   test("formatWatchLine prints the main metrics on a single line", () => {
-    expect(plain([formatWatchLine(stateOf())])).toEqual([
+    expect(normaliseSpaces([formatWatchLine(createState())])).toEqual([
       "150 ops/s now, 125 mean, p99 now 42.0 µs, memory 4.00 MiB, disk 9.00 MiB, " +
         "write ampl. 1.50, compaction debt 2.00 MiB, 90.0 % cache hits now, stalls 2 (3.00 ms), " +
         "compaction (4 files [2J) for 1.20 s",
@@ -85,22 +85,26 @@ describe("formatting of the live metrics", () => {
   });
 
   test("engine statistics that are older than a second are shown with their age", () => {
-    const old = stateOf({ statsAgeMs: 8200 });
-    expect(plain(formatWatchLines(old))[1]).toBe("  engine         statistics 8.20 s old");
-    expect(plain([formatWatchLine(old)])[0]).toContain(
+    const old = createState({ statsAgeMs: 8200 });
+    expect(normaliseSpaces(formatWatchLines(old))[1]).toBe(
+      "  engine         statistics 8.20 s old",
+    );
+    expect(normaliseSpaces([formatWatchLine(old)])[0]).toContain(
       "p99 now 42.0 µs, statistics 8.20 s old, memory",
     );
   });
 
   test("statistics that the engine does not report are omitted", () => {
-    const bare = stateOf({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
-    expect(plain(formatWatchLines(bare))).toEqual(["  throughput     150 ops/s now, 125 mean"]);
-    expect(plain([formatWatchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
+    const bare = createState({ stats: {}, p99Ns: undefined, work: [], ended: new Map() });
+    expect(normaliseSpaces(formatWatchLines(bare))).toEqual([
+      "  throughput     150 ops/s now, 125 mean",
+    ]);
+    expect(normaliseSpaces([formatWatchLine(bare)])).toEqual(["150 ops/s now, 125 mean"]);
   });
 });
 
 describe("the live view", () => {
-  function viewOn(stream: Terminal | { write(text: string): void }, watch = true) {
+  function createView(stream: Terminal | { write(text: string): void }, watch = true) {
     const clock = new VirtualTime(0);
     const warn = (line: string) => stream.write(`ringbench: ${line}\n`);
     const display = new ProgressDisplay(
@@ -113,18 +117,18 @@ describe("the live view", () => {
 
   test("redraws its block in place on a terminal, and erases it when the run ends", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("lsm fillrandom", true);
     expect(terminal.screen).toEqual(["[1/2] lsm fillrandom ..."]);
-    view.update(stateOf().progress);
+    view.update(createState().progress);
     expect(terminal.screen).toHaveLength(1);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen).toHaveLength(9);
     expect(terminal.screen[0]).toContain("[1/2] lsm fillrandom [######....");
     expect(terminal.isAtLineStart).toBe(true);
-    view.update(stateOf().progress);
-    view.onState(stateOf({ stats: { stalls: 0 } }));
-    expect(plain(terminal.screen).slice(1)).toEqual([
+    view.update(createState().progress);
+    view.onState(createState({ stats: { stalls: 0 } }));
+    expect(normaliseSpaces(terminal.screen).slice(1)).toEqual([
       "  throughput     150 ops/s now, 125 mean; p99 now 42.0 µs",
       "  stalls         0",
       expect.stringContaining("  background     compaction"),
@@ -135,25 +139,25 @@ describe("the live view", () => {
 
   test("prints a warning above the block, and keeps the block", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("lsm fillrandom", true);
-    view.onState(stateOf());
+    view.onState(createState());
     const block = terminal.screen;
     view.warn("interrupted: finishing the current step");
     expect(terminal.screen).toEqual([
       "ringbench: interrupted: finishing the current step",
       ...block,
     ]);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen.slice(1)).toEqual(block);
     expect(terminal.isAtLineStart, "a second Ctrl-C may end the process here").toBe(true);
   });
 
   test("never wraps, scrolls or changes a terminal mode", () => {
     const terminal = new Terminal(30, 6);
-    const view = viewOn(terminal);
+    const view = createView(terminal);
     view.begin("a name that is far longer than the terminal is wide", true);
-    for (let i = 0; i < 5; i++) view.onState(stateOf());
+    for (let i = 0; i < 5; i++) view.onState(createState());
     expect(terminal.screen).toHaveLength(5);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: the test inspects escapes.
     const escapes = new Set(terminal.text.match(/\x1b\[[^A-Za-z]*[A-Za-z]/g));
@@ -162,16 +166,16 @@ describe("the live view", () => {
 
   test("prints one line per state, without escapes, if there is no terminal", () => {
     let text = "";
-    const view = viewOn({
+    const view = createView({
       write: (part) => {
         text += part;
       },
     });
     view.begin("lsm fillrandom", true);
-    view.update(stateOf().progress);
-    view.onState(stateOf());
-    view.onState(stateOf());
-    const lines = plain(text.trimEnd().split("\n"));
+    view.update(createState().progress);
+    view.onState(createState());
+    view.onState(createState());
+    const lines = normaliseSpaces(text.trimEnd().split("\n"));
     expect(lines).toHaveLength(3);
     expect(lines[1]).toMatch(/^\[1\/2\] lsm fillrandom: 25 %, 150 ops\/s now, .*debt 2.00 MiB/);
     expect(text).not.toContain("\u001b");
@@ -179,9 +183,9 @@ describe("the live view", () => {
 
   test("ignores states without --watch", () => {
     const terminal = new Terminal();
-    const view = viewOn(terminal, false);
+    const view = createView(terminal, false);
     view.begin("lsm fillrandom", true);
-    view.onState(stateOf());
+    view.onState(createState());
     expect(terminal.screen).toEqual(["[1/2] lsm fillrandom ..."]);
   });
 });
@@ -233,7 +237,7 @@ describe("from the command line", () => {
     fs.rmSync(dir, { recursive: true, force: true });
   });
 
-  function expectTold(result: Result, puts: number): void {
+  function expectEventsAndSamples(result: Result, puts: number): void {
     resultSchema.parse(result);
     const [row] = result.rows;
     expect(row!.events).toHaveLength(puts / 500);
@@ -253,7 +257,7 @@ describe("from the command line", () => {
   test("`engines` writes background events to the result, the page and the CSV", async () => {
     const out = path.join(dir, "out");
     const size = ["--benchmarks", "fillrandom", "--records", "5000", "--durability", "memory"];
-    const ran = await cli(
+    const run = await cli(
       "engines",
       "--engines",
       engine,
@@ -263,9 +267,9 @@ describe("from the command line", () => {
       out,
       "--watch",
     );
-    expect(ran.err).not.toContain("failed");
-    expect(ran.exit).toBe(0);
-    expectTold(JSON.parse(ran.out) as Result, 5000);
+    expect(run.err).not.toContain("failed");
+    expect(run.exit).toBe(0);
+    expectEventsAndSamples(JSON.parse(run.out) as Result, 5000);
     const csv = fs.readFileSync(path.join(out, "events.csv"), "utf8").split("\n");
     expect(csv[0]).toContain("kind,startMs,endMs,busyMs,count,bytes,detail");
     expect(csv).toHaveLength(1 + 10 + 1);
@@ -275,18 +279,27 @@ describe("from the command line", () => {
 
   test("`ycsb` accepts -s and --watch together", async () => {
     const workload = ["--preset", "workloada", "-p", "recordcount=3000"];
-    const open = ["--engine", engine, "--dir", path.join(dir, "ycsb"), "--durability", "memory"];
-    const ran = await cli("ycsb", "load", ...open, ...workload, "-s", "--watch", "--json");
-    expect(ran.exit).toBe(0);
-    expectTold(JSON.parse(ran.out) as Result, 3000);
-    expect(ran.err).toMatch(/^reporting load: .+ ops\/s, p99 /m);
+    const storeArgs = [
+      "--engine",
+      engine,
+      "--dir",
+      path.join(dir, "ycsb"),
+      "--durability",
+      "memory",
+    ];
+    const run = await cli("ycsb", "load", ...storeArgs, ...workload, "-s", "--watch", "--json");
+    expect(run.exit).toBe(0);
+    expectEventsAndSamples(JSON.parse(run.out) as Result, 3000);
+    expect(run.err).toMatch(/^reporting load: .+ ops\/s, p99 /m);
   });
 
   test("--watch prints the metrics every second", async () => {
     const limit = ["--operations", "1e9", "--records", "1000", "--max-time", "1.3"];
-    const what = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
-    const ran = await cli("engines", "--engines", engine, ...what, "--watch");
-    const states = plain(ran.err.split("\n")).filter((line) => line.includes("ops/s now"));
+    const benchmarkArgs = ["--benchmarks", "fillrandom", "--durability", "memory", ...limit];
+    const run = await cli("engines", "--engines", engine, ...benchmarkArgs, "--watch");
+    const states = normaliseSpaces(run.err.split("\n")).filter((line) =>
+      line.includes("ops/s now"),
+    );
     expect(states.length).toBeGreaterThanOrEqual(1);
     expect(states[0]).toMatch(/^\[1\/1\] reporting fillrandom: \d+ %, .* mean, p99 now .*disk /);
   });

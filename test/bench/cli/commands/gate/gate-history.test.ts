@@ -11,7 +11,7 @@ import { Random } from "../../../../../workloads/random.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../../../../reports/fixture.ts";
 import { cli } from "../../run-cli.ts";
 
-const RESULTS = 14;
+const RESULT_COUNT = 14;
 /** The index of the first result that is 20 % slower. */
 const SLOWER_FROM = 9;
 /** A shared template, because rows are slow to build and differ only in throughput. */
@@ -19,14 +19,19 @@ const ROW: Row = { ...makeRow({ intervals: 1, warmupIntervals: 0 }), intervals: 
 
 let dir = "";
 const file = (name: string) => path.join(dir, name);
-const history = (...words: string[]) => cli("gate", "history", ...words);
+const runGateHistory = (...args: string[]) => cli("gate", "history", ...args);
 
 /** Writes a result of two runs, dated the given day, with its throughput multiplied by `speed`. */
-function writeResult(name: string, day: number, speed: number, over: Partial<Row> = {}): string {
+function writeResult(
+  name: string,
+  day: number,
+  speed: number,
+  overrides: Partial<Row> = {},
+): string {
   const random = new Random(day);
   const rows = [1, 2].map((run) => {
     const opsPerSec = 1e5 * speed * (0.97 + 0.06 * random.nextDouble());
-    return { ...ROW, run, opsPerSec, ...over };
+    return { ...ROW, run, opsPerSec, ...overrides };
   });
   const startedAt = new Date(Date.UTC(2026, 0, day)).toISOString();
   const environment = { ...ENVIRONMENT, gitCommit: String(day).padStart(8, "0").padEnd(40, "f") };
@@ -35,7 +40,7 @@ function writeResult(name: string, day: number, speed: number, over: Partial<Row
 }
 
 function writeResults(slowerFrom: number): string[] {
-  return Array.from({ length: RESULTS }, (_, i) => {
+  return Array.from({ length: RESULT_COUNT }, (_, i) => {
     return writeResult(`${slowerFrom}-${i}.json`, i + 1, i < slowerFrom ? 1 : 0.8);
   });
 }
@@ -46,48 +51,48 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
 test("a regression is found at the right commit despite an outlier, which is named", async () => {
-  const results = Array.from({ length: RESULTS }, (_, i) => {
+  const results = Array.from({ length: RESULT_COUNT }, (_, i) => {
     return writeResult(`spike-${i}.json`, i + 1, i === 3 ? 5 : i < SLOWER_FROM ? 1 : 0.8);
   });
   const db = ["--db", file("spike.sqlite")];
-  await history(...db, "--add", ...results);
-  const { exit, out } = await history(...db);
+  await runGateHistory(...db, "--add", ...results);
+  const { exit, out } = await runGateHistory(...db);
   expect(exit).toBe(1);
   expect(out).toMatch(
     /worse between 00000009 and 00000010.*\n {2}excluded as an outlier: 00000004/,
   );
-  const { metrics } = JSON.parse((await history(...db, "--json")).out);
+  const { metrics } = JSON.parse((await runGateHistory(...db, "--json")).out);
   expect(metrics[0]).toMatchObject({ changePoints: [{ index: 9 }], outliers: [{ index: 3 }] });
 });
 
 describe("a plain series of numbers (--series)", () => {
-  const write = (text: string) => {
+  const analyseSeries = (text: string) => {
     fs.writeFileSync(file("series.json"), text);
-    return history("--series", file("series.json"), "--json");
+    return runGateHistory("--series", file("series.json"), "--json");
   };
 
   test("prints only the change points, with and without --otava", async () => {
     const values = [1.02, 0.95, 0.99, 1.0, 1.12, 0.9, 0.5, 0.51, 0.48, 0.48, 0.55];
-    const found = await write(JSON.stringify(values));
+    const found = await analyseSeries(JSON.stringify(values));
     expect([found.exit, found.out, found.err]).toEqual([0, '{"changePoints":[6]}\n', ""]);
-    const strict = await history("--series", file("series.json"), "--p", "1e-9", "--json");
+    const strict = await runGateHistory("--series", file("series.json"), "--p", "1e-9", "--json");
     expect(strict.out).toBe('{"changePoints":[]}\n');
     const flags = ["--window", "30", "--p", "0.01", "--min-magnitude", "0.05", "--otava"];
-    const like = await history("--series", file("series.json"), ...flags, "--json");
-    expect([like.exit, like.out]).toEqual([0, '{"changePoints":[6]}\n']);
+    const otavaMode = await runGateHistory("--series", file("series.json"), ...flags, "--json");
+    expect([otavaMode.exit, otavaMode.out]).toEqual([0, '{"changePoints":[6]}\n']);
   });
 
   test("reports an outlier and finds the step after it, which --otava misses", async () => {
     const values = Array.from({ length: 30 }, (_, i) => (i < 22 ? 100 : 125) + (i % 3));
-    const found = await write(JSON.stringify(values.with(12, 1000)));
+    const found = await analyseSeries(JSON.stringify(values.with(12, 1000)));
     expect(found.out).toBe('{"changePoints":[22]}\n');
     expect(found.err).toContain("excluded as an outlier: index 12 (1000)");
-    const like = await history("--series", file("series.json"), "--otava", "--json");
-    expect([like.out, like.err]).toEqual([expect.not.stringContaining("22"), ""]);
+    const otavaMode = await runGateHistory("--series", file("series.json"), "--otava", "--json");
+    expect([otavaMode.out, otavaMode.err]).toEqual([expect.not.stringContaining("22"), ""]);
   });
 
   test("finds no change points in too short a series, and explains why", async () => {
-    const found = await write("[1, 2]");
+    const found = await analyseSeries("[1, 2]");
     expect([found.exit, found.out]).toEqual([0, '{"changePoints":[]}\n']);
     expect(found.err).toContain("at least 6 are required");
   });
@@ -101,7 +106,7 @@ describe("a plain series of numbers (--series)", () => {
     ['[1, "2"]', 'has "2", which is not a number, at index 1'],
     ['{"a": 1}', "does not contain an array"],
   ])("rejects %j with a one-line error", async (text, reason) => {
-    const { exit, out, err } = await write(text);
+    const { exit, out, err } = await analyseSeries(text);
     expect([exit, out]).toEqual([64, ""]);
     expect(err).toContain(reason);
     expect(err.split("\n")).toHaveLength(2);
@@ -111,13 +116,16 @@ describe("a plain series of numbers (--series)", () => {
 describe("a history", () => {
   test("reports the two commits between which it slowed down, and exits with 1", async () => {
     const [db, out] = [file("slower.sqlite"), file("page")];
-    const added = await history("--db", db, "--add", ...writeResults(SLOWER_FROM));
-    expect([added.exit, added.out]).toEqual([0, `added ${RESULTS}\n`]);
-    const found = await history("--db", db, "--json", "--out", out);
+    const added = await runGateHistory("--db", db, "--add", ...writeResults(SLOWER_FROM));
+    expect([added.exit, added.out]).toEqual([0, `added ${RESULT_COUNT}\n`]);
+    const found = await runGateHistory("--db", db, "--json", "--out", out);
     expect(found.exit).toBe(1);
     const { verdict, metrics } = JSON.parse(found.out);
     expect([verdict, metrics.length]).toEqual(["regressed", 1]);
-    expect(metrics[0]).toMatchObject({ name: "hashlog workloada opsPerSec", results: RESULTS });
+    expect(metrics[0]).toMatchObject({
+      name: "hashlog workloada opsPerSec",
+      results: RESULT_COUNT,
+    });
     const [change, ...others] = metrics[0].changePoints;
     expect(others).toEqual([]);
     expect(change).toMatchObject({ index: SLOWER_FROM, verdict: "regressed" });
@@ -127,33 +135,33 @@ describe("a history", () => {
     ]);
     expect(change.changePercent).toBeCloseTo(-20, -1);
     expect(fs.readFileSync(path.join(out, "trends.html"), "utf8")).toContain("00000010");
-    const text = await history("--db", db);
+    const text = await runGateHistory("--db", db);
     expect(text.out).toMatch(/% worse between 00000009 and 00000010: /);
     // The regression is too old for --recent 4, and the latencies did not change.
-    expect((await history("--db", db, "--recent", "4")).exit).toBe(0);
-    expect((await history("--db", db, "--metrics", "p99")).exit).toBe(0);
+    expect((await runGateHistory("--db", db, "--recent", "4")).exit).toBe(0);
+    expect((await runGateHistory("--db", db, "--metrics", "p99")).exit).toBe(0);
   });
 
   test("reports an improvement, and exits with 0", async () => {
     const db = file("faster.sqlite");
-    const faster = Array.from({ length: RESULTS }, (_, i) => {
+    const faster = Array.from({ length: RESULT_COUNT }, (_, i) => {
       return writeResult(`faster-${i}.json`, i + 1, i < SLOWER_FROM ? 1 : 1.3);
     });
-    await history("--db", db, "--add", ...faster);
-    const found = await history("--db", db, "--json");
+    await runGateHistory("--db", db, "--add", ...faster);
+    const found = await runGateHistory("--db", db, "--json");
     expect([found.exit, JSON.parse(found.out).verdict]).toEqual([0, "improved"]);
   });
 
   test("stores a result only once, and compares only results with equal conditions", async () => {
     const db = file("like.sqlite");
-    const results = writeResults(RESULTS);
-    await history("--db", db, "--add", ...results);
-    const again = await history("--db", db, "--add", ...results.slice(0, 2));
+    const results = writeResults(RESULT_COUNT);
+    await runGateHistory("--db", db, "--add", ...results);
+    const again = await runGateHistory("--db", db, "--add", ...results.slice(0, 2));
     expect(again.out).toBe("added 0, 2 already present\n");
     // A different record count starts a new series, so it is not a regression of the old one.
-    const other = writeResult("other.json", RESULTS + 1, 0.5, { records: 1e6 });
-    await history("--db", db, "--add", other, "--commit", "f00");
-    const { exit, out } = await history("--db", db, "--json");
+    const other = writeResult("other.json", RESULT_COUNT + 1, 0.5, { records: 1e6 });
+    await runGateHistory("--db", db, "--add", other, "--commit", "f00");
+    const { exit, out } = await runGateHistory("--db", db, "--json");
     const { verdict, metrics } = JSON.parse(out);
     expect([exit, verdict]).toEqual([2, "insufficient"]);
     const counts = metrics.map((metric: { current: boolean; results: number }) => {
@@ -161,7 +169,7 @@ describe("a history", () => {
     });
     expect(counts).toEqual([
       [true, 1],
-      [false, RESULTS],
+      [false, RESULT_COUNT],
     ]);
   });
 
@@ -176,42 +184,42 @@ describe("a history", () => {
       for (let i = 0; i < 5; i++) {
         addToHistory(process.argv[1], [{ ...set, startedAt: process.argv[2] + i }]);
       }`;
-    const words = ["--input-type=module", "-e", code, db];
-    const writers = ["a", "b", "c"].map((name) => spawn(process.execPath, [...words, name]));
+    const args = ["--input-type=module", "-e", code, db];
+    const writers = ["a", "b", "c"].map((name) => spawn(process.execPath, [...args, name]));
     const exits = await Promise.all(writers.map((writer) => once(writer, "exit")));
     expect(exits.map(([code]) => code)).toEqual([0, 0, 0]);
-    const { out } = await history("--db", db, "--json");
+    const { out } = await runGateHistory("--db", db, "--json");
     expect(JSON.parse(out).metrics[0].results).toBe(15);
   });
 });
 
 describe("an invalid history file is rejected and left unchanged", () => {
-  test.each<[string, (whole: Buffer) => Buffer, number, string]>([
+  test.each<[string, (intact: Buffer) => Buffer, number, string]>([
     ["a text file", () => Buffer.from("some notes\n"), 64, "is not a ringbench history"],
-    ["a truncated database", (whole) => whole.subarray(0, whole.length / 2), 70, "is damaged"],
+    ["a truncated database", (intact) => intact.subarray(0, intact.length / 2), 70, "is damaged"],
     // SQLite stores the application id at offset 68.
     [
       "another application's database",
-      (whole) => Buffer.from(whole).fill(7, 68, 72),
+      (intact) => Buffer.from(intact).fill(7, 68, 72),
       64,
       "is not a ringbench history",
     ],
-  ])("%s", async (name, spoil, exit, reason) => {
+  ])("%s", async (name, corrupt, exit, reason) => {
     const result = writeResult("one.json", 1, 1);
-    await history("--db", file("whole.sqlite"), "--add", result);
-    const spoilt = spoil(fs.readFileSync(file("whole.sqlite")));
+    await runGateHistory("--db", file("whole.sqlite"), "--add", result);
+    const corrupted = corrupt(fs.readFileSync(file("whole.sqlite")));
     const db = file(`${name}.sqlite`);
-    fs.writeFileSync(db, spoilt);
-    for (const words of [[], ["--add", result]]) {
-      const found = await history("--db", db, ...words);
+    fs.writeFileSync(db, corrupted);
+    for (const args of [[], ["--add", result]]) {
+      const found = await runGateHistory("--db", db, ...args);
       expect([found.exit, found.out]).toEqual([exit, ""]);
       expect(found.err).toContain(reason);
-      expect(fs.readFileSync(db).equals(spoilt)).toBe(true);
+      expect(fs.readFileSync(db).equals(corrupted)).toBe(true);
     }
   });
 
   test("a query does not create a missing history file", async () => {
-    const found = await history("--db", file("none.sqlite"));
+    const found = await runGateHistory("--db", file("none.sqlite"));
     expect(found.exit).toBe(64);
     expect(found.err).toContain("--add result.json");
     expect(fs.existsSync(file("none.sqlite"))).toBe(false);

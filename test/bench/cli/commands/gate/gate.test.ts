@@ -14,28 +14,39 @@ let dir = "";
 const file = (name: string) => path.join(dir, name);
 
 /** Writes a result as `engines --repeat RUNS` would, with its times multiplied by `slowdown`. */
-function write(name: string, seed: number, slowdown: number, runs = 10, over: Partial<Row> = {}) {
+function writeResult(
+  name: string,
+  seed: number,
+  slowdown: number,
+  runs = 10,
+  overrides: Partial<Row> = {},
+) {
   const random = new Random(seed);
   const rows = Array.from({ length: runs }, (_, index) => {
     const time = slowdown * Math.exp(0.04 * drawBoxMullerNormal(() => random.nextDouble()));
-    return makeRow({ run: index + 1, opsPerSec: 1e5 / time, medianNs: 4000 * time, over });
+    return makeRow({
+      run: index + 1,
+      opsPerSec: 1e5 / time,
+      medianNs: 4000 * time,
+      over: overrides,
+    });
   });
   fs.writeFileSync(file(name), JSON.stringify(makeResult(rows)));
 }
 
 /** Sorts the keys of all objects recursively, as `jq -S` does. */
-function sorted(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(sorted);
+function sortKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortKeys);
   if (typeof value !== "object" || value === null) return value;
   const entries = Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(entries.map(([name, each]) => [name, sorted(each)]));
+  return Object.fromEntries(entries.map(([name, child]) => [name, sortKeys(child)]));
 }
 
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-gate-"));
-  write("base.json", 1, 1);
-  write("same.json", 5, 1);
-  write("slow.json", 3, 1.2);
+  writeResult("base.json", 1, 1);
+  writeResult("same.json", 5, 1);
+  writeResult("slow.json", 3, 1.2);
 });
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 
@@ -47,8 +58,8 @@ describe("gate compare", () => {
     expect(slow.exit).toBe(1);
     const { verdict, metrics } = JSON.parse(slow.out);
     expect(verdict).toBe("regressed");
-    const [{ name, base, head, changePercent, ciPercent, p, verdict: own }] = metrics;
-    expect([name, own]).toEqual(["hashlog workloada opsPerSec", "regressed"]);
+    const [{ name, base, head, changePercent, ciPercent, p, verdict: metricVerdict }] = metrics;
+    expect([name, metricVerdict]).toEqual(["hashlog workloada opsPerSec", "regressed"]);
     expect(head).toBeLessThan(base);
     expect(changePercent).toBeLessThan(-10);
     expect(ciPercent[0]).toBeLessThan(changePercent);
@@ -80,18 +91,18 @@ describe("gate compare", () => {
   });
 
   test("`gate calibrate` reports smaller detectable slowdowns for more runs", async () => {
-    const words = ["--result", file("base.json"), "--json"];
-    const { exit, out } = await cli("gate", "calibrate", ...words);
+    const args = ["--result", file("base.json"), "--json"];
+    const { exit, out } = await cli("gate", "calibrate", ...args);
     expect(exit).toBe(0);
     const [{ variationPercent, smallestSlowdownPercent }] = JSON.parse(out).metrics;
     expect(variationPercent).toBeGreaterThan(2);
     expect(variationPercent).toBeLessThan(7);
-    const seen = Object.values(smallestSlowdownPercent) as number[];
-    expect(seen).toEqual([...seen].sort((a, b) => b - a));
+    const detectableSlowdowns = Object.values(smallestSlowdownPercent) as number[];
+    expect(detectableSlowdowns).toEqual([...detectableSlowdowns].sort((a, b) => b - a));
     // With many runs, the detectable slowdown is close to the 5 % threshold, but still above it.
-    expect(seen.at(-1)).toBeGreaterThan(5);
-    expect(seen.at(-1)).toBeLessThan(12);
-    const unknown = await cli("gate", "calibrate", ...words, "--metrics", "p98");
+    expect(detectableSlowdowns.at(-1)).toBeGreaterThan(5);
+    expect(detectableSlowdowns.at(-1)).toBeLessThan(12);
+    const unknown = await cli("gate", "calibrate", ...args, "--metrics", "p98");
     expect(unknown.exit).toBe(64);
   });
 
@@ -114,35 +125,35 @@ describe("gate compare", () => {
         loop: { kind: "open", arrivals: "poisson", ratePerSec: 1000, clients: 8, invalid: false },
       },
     } as const;
-    for (const [loop, over] of Object.entries(loops)) {
+    for (const [loop, overrides] of Object.entries(loops)) {
       for (const [name, seed, slowdown] of [
         ["before", 1, 1],
         ["after", 3, 1.3],
       ] as const) {
-        write(`${name}.json`, seed, slowdown, 10, over);
+        writeResult(`${name}.json`, seed, slowdown, 10, overrides);
         const result = JSON.parse(fs.readFileSync(file(`${name}.json`), "utf8"));
         fs.writeFileSync(file(`${name}.json`), JSON.stringify({ ...result, config: settings }));
       }
       const { out } = await cli("gate", "baseline", file("before.json"));
       fs.writeFileSync(file("plain.json"), out);
-      fs.writeFileSync(file("sorted.json"), JSON.stringify(sorted(JSON.parse(out))));
+      fs.writeFileSync(file("sorted.json"), JSON.stringify(sortKeys(JSON.parse(out))));
       const result = JSON.parse(fs.readFileSync(file("before.json"), "utf8"));
-      fs.writeFileSync(file("sorted-result.json"), JSON.stringify(sorted(result)));
-      const gated = async (base: string) => {
+      fs.writeFileSync(file("sorted-result.json"), JSON.stringify(sortKeys(result)));
+      const listGatedMetrics = async (base: string) => {
         const found = await cli("gate", "compare", file(base), file("after.json"), "--json");
         expect(found.exit, `${loop} ${base}: ${found.err}`).toBe(1);
         return JSON.parse(found.out).metrics.map((metric: { name: string }) => metric.name);
       };
-      const names = await gated("plain.json");
+      const names = await listGatedMetrics("plain.json");
       expect(names[0]).toBe(`hashlog workloada ${loop === "open" ? "p99" : "opsPerSec"}`);
-      expect(await gated("sorted.json")).toEqual(names);
-      expect(await gated("sorted-result.json")).toEqual(names);
+      expect(await listGatedMetrics("sorted.json")).toEqual(names);
+      expect(await listGatedMetrics("sorted-result.json")).toEqual(names);
     }
   });
 
   test("exits with 64 for an invalid file, and with 2 for incomparable results", async () => {
-    write("one.json", 4, 1, 1);
-    write("synced.json", 4, 1, 10, { durability: "sync" });
+    writeResult("one.json", 4, 1, 1);
+    writeResult("synced.json", 4, 1, 10, { durability: "sync" });
     fs.writeFileSync(file("empty.json"), "");
     fs.writeFileSync(file("foreign.json"), '{"benchmarks": []}');
     fs.writeFileSync(file("text.json"), "ops 12");

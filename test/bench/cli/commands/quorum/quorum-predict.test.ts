@@ -8,8 +8,12 @@ import type { z } from "zod";
 import type { predictionSchema } from "../../../../../reports/model/quorum.ts";
 import { cli } from "../../run-cli.ts";
 
-const FEW = ["--samples", "20000"];
-const GOOD = ["W", "A", "R", "S"].flatMap((leg) => [`${leg},0,1`, `${leg},0.9,2`, `${leg},1,9`]);
+const FEW_SAMPLES = ["--samples", "20000"];
+const VALID_ROWS = ["W", "A", "R", "S"].flatMap((leg) => [
+  `${leg},0,1`,
+  `${leg},0.9,2`,
+  `${leg},1,9`,
+]);
 
 let dir = "";
 beforeAll(() => {
@@ -19,13 +23,13 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function latencyFile(name: string, rows: readonly string[]): string {
+function writeLatencyFile(name: string, rows: readonly string[]): string {
   const file = path.join(dir, name);
   fs.writeFileSync(file, `${["leg,quantile,latencyMs", ...rows].join("\n")}\n`);
   return file;
 }
 
-async function documentOf(...argv: string[]): Promise<z.infer<typeof predictionSchema>> {
+async function predict(...argv: string[]): Promise<z.infer<typeof predictionSchema>> {
   const { exit, out, err } = await cli("quorum", "--predict", "--json", ...argv);
   expect({ exit, err }).toEqual({ exit: 0, err: "" });
   return JSON.parse(out);
@@ -33,7 +37,7 @@ async function documentOf(...argv: string[]): Promise<z.infer<typeof predictionS
 
 describe("the JSON document", () => {
   test("has a row for each R and W, with exactly the documented fields", async () => {
-    const document = await documentOf("--latency", "lnkd-ssd", "--n", "3", ...FEW);
+    const document = await predict("--latency", "lnkd-ssd", "--n", "3", ...FEW_SAMPLES);
     expect(document).toMatchObject({ latency: "lnkd-ssd", seed: 1, samples: 20_000 });
     expect(document.rows.map(({ n, r, w }) => [n, r, w])).toEqual(
       [1, 2, 3].flatMap((r) => [1, 2, 3].map((w) => [3, r, w])),
@@ -53,17 +57,17 @@ describe("the JSON document", () => {
   });
 
   test("is the same for the same seed, and defaults to N = 3 and seed 1", async () => {
-    const given = ["--latency", "lnkd-disk", ...FEW];
-    const first = await documentOf(...given);
-    expect(await documentOf(...given, "--n", "3", "--seed", "1")).toEqual(first);
-    expect((await documentOf(...given, "--seed", "2")).rows).not.toEqual(first.rows);
+    const args = ["--latency", "lnkd-disk", ...FEW_SAMPLES];
+    const first = await predict(...args);
+    expect(await predict(...args, "--n", "3", "--seed", "1")).toEqual(first);
+    expect((await predict(...args, "--seed", "2")).rows).not.toEqual(first.rows);
   });
 
   test("follows the schema that --schema prints", async () => {
     const { exit, out } = await cli("quorum", "--predict", "--schema");
     expect(exit).toBe(0);
     const schema = JSON.parse(out);
-    const document = await documentOf(...FEW);
+    const document = await predict(...FEW_SAMPLES);
     expect(Object.keys(document).sort()).toEqual(schema.required.sort());
     expect(Object.keys(document.rows[0]!).sort()).toEqual(
       schema.properties.rows.items.required.sort(),
@@ -72,7 +76,13 @@ describe("the JSON document", () => {
 });
 
 test("the table shows the sampled model next to the closed-form probabilities", async () => {
-  const { exit, out, err } = await cli("quorum", "--predict", "--latency", "lnkd-disk", ...FEW);
+  const { exit, out, err } = await cli(
+    "quorum",
+    "--predict",
+    "--latency",
+    "lnkd-disk",
+    ...FEW_SAMPLES,
+  );
   expect({ exit, err }).toEqual({ exit: 0, err: "" });
   expect(out).toMatch(/lnkd-disk .*N = 3/);
   expect(out).toContain("20,000 samples, seed 1");
@@ -86,22 +96,22 @@ test("the table shows the sampled model next to the closed-form probabilities", 
 
 test("only a certain outcome is shown as 100 %, and a near-certain one as >99.99", async () => {
   const zeros = ["W", "A", "R", "S"].flatMap((leg) => [`${leg},0,0`, `${leg},0.5,0`, `${leg},1,0`]);
-  const file = latencyFile("zero.csv", zeros);
-  const { rows } = await documentOf("--latency", file, "--n", "3", "--samples", "1000");
+  const file = writeLatencyFile("zero.csv", zeros);
+  const { rows } = await predict("--latency", file, "--n", "3", "--samples", "1000");
   for (const { pConsistentAtZero, t999Ms } of rows) {
     expect({ pConsistentAtZero, t999Ms }).toEqual({ pConsistentAtZero: 1, t999Ms: 0 });
   }
-  const many = ["--latency", "lnkd-ssd", "--n", "11", "--samples", "1000"];
-  const { out } = await cli("quorum", "--predict", ...many);
+  const largeClusterArgs = ["--latency", "lnkd-ssd", "--n", "11", "--samples", "1000"];
+  const { out } = await cli("quorum", "--predict", ...largeClusterArgs);
   expect(out).toMatch(/^5 +6 .* >99\.99$/m);
   expect(out).toMatch(/^6 +6 .* 100$/m);
-  const row = (await documentOf(...many)).rows.find(({ r, w }) => r === 1 && w === 1);
+  const row = (await predict(...largeClusterArgs)).rows.find(({ r, w }) => r === 1 && w === 1);
   expect(row).toMatchObject({ withinVersions: { 1: expect.closeTo(1 / 11) } });
 });
 
 test("--latency accepts a file of measured latencies instead of a model", async () => {
-  const file = latencyFile("measured.csv", GOOD);
-  const { description, rows } = await documentOf("--latency", file, "--n", "2", ...FEW);
+  const file = writeLatencyFile("measured.csv", VALID_ROWS);
+  const { description, rows } = await predict("--latency", file, "--n", "2", ...FEW_SAMPLES);
   expect(description).toBe("measured, one-way latencies");
   expect(rows.length).toBe(4);
   for (const { readP999Ms, writeP999Ms } of rows) {
@@ -129,16 +139,20 @@ describe("invalid usage exits with 64 and a one-line error", () => {
   });
 
   test.each([
-    ["negative.csv", GOOD.with(1, "W,0.9,-2"), /negative\.csv: line 3: .*negative/],
-    ["missing.csv", GOOD.with(4, "A,0.9,"), /missing\.csv: line 6: .*missing/],
-    ["unsorted.csv", GOOD.with(7, "R,0.9,0.5"), /unsorted\.csv: line 9: .*less than the previous/],
-    ["nan.csv", GOOD.with(10, "S,0.9,NaN"), /nan\.csv: line 12: .*not a number/],
+    ["negative.csv", VALID_ROWS.with(1, "W,0.9,-2"), /negative\.csv: line 3: .*negative/],
+    ["missing.csv", VALID_ROWS.with(4, "A,0.9,"), /missing\.csv: line 6: .*missing/],
+    [
+      "unsorted.csv",
+      VALID_ROWS.with(7, "R,0.9,0.5"),
+      /unsorted\.csv: line 9: .*less than the previous/,
+    ],
+    ["nan.csv", VALID_ROWS.with(10, "S,0.9,NaN"), /nan\.csv: line 12: .*not a number/],
   ])("%s is rejected with the number of the invalid line", async (name, rows, message) => {
     const { exit, out, err } = await cli(
       "quorum",
       "--predict",
       "--latency",
-      latencyFile(name, rows),
+      writeLatencyFile(name, rows),
     );
     expect({ exit, out }).toEqual({ exit: 64, out: "" });
     expect(err).toMatch(message);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { cli } from "../../run-cli.ts";
 
 const SMALL = ["--operations", "300", "--records", "60", "--clients", "6"];
-const ONE = ["--read-level", "ONE", "--write-level", "ONE"];
+const LEVEL_ONE = ["--read-level", "ONE", "--write-level", "ONE"];
 const THREE_CENTRES = ["--dc", "a:2,b:2,c:2"];
 const ZERO_DISTANCE = "The data centres are 0 ms apart";
 
@@ -19,7 +19,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-async function askQuorum(...args: string[]) {
+async function runQuorum(...args: string[]) {
   const { exit, out, err } = await cli("quorum", ...args, "--json");
   expect(out, err).not.toBe("");
   return { exit, ...JSON.parse(out) };
@@ -41,7 +41,12 @@ describe("a short run with few clients", () => {
     "measures the predicted fraction of stale reads with %s clients",
     async (clients) => {
       const sizes = ["--operations", "1000", "--records", "100", "--clients", clients];
-      const { exit, rows, warnings } = await askQuorum(...ONE, ...sizes, "--staleness", "0.01");
+      const { exit, rows, warnings } = await runQuorum(
+        ...LEVEL_ONE,
+        ...sizes,
+        "--staleness",
+        "0.01",
+      );
       const [{ staleReadFraction, predictedStaleFraction }] = rows;
       expect(staleReadFraction).toBeGreaterThan(0.2);
       // The tolerance is three standard deviations for 500 reads.
@@ -58,7 +63,13 @@ describe("over a slow WAN link", () => {
     [400, ["--operations", "64", "--records", "64", "--clients", "64"]],
     [2000, ["--operations", "4000", "--records", "300", "--clients", "3"]],
   ])("reads are stale for up to the link's latency of %i ms: %j", async (wanMs, sizes) => {
-    const { rows } = await askQuorum(...THREE_CENTRES, "--wan", `${wanMs}ms`, ...ONE, ...sizes);
+    const { rows } = await runQuorum(
+      ...THREE_CENTRES,
+      "--wan",
+      `${wanMs}ms`,
+      ...LEVEL_ONE,
+      ...sizes,
+    );
     const [{ staleForMs, staleReadFraction, pacedRun, availability }] = rows;
     expect(staleForMs?.max).toBeGreaterThan(0.85 * wanMs);
     expect(staleForMs.max).toBeLessThan(1.15 * wanMs);
@@ -68,19 +79,19 @@ describe("over a slow WAN link", () => {
   });
 
   test("reads are stale for over 65 ms with the `wan` model, whose delay is 75 ms", async () => {
-    const { rows } = await askQuorum("--latency", "wan", ...ONE, ...SMALL);
+    const { rows } = await runQuorum("--latency", "wan", ...LEVEL_ONE, ...SMALL);
     expect(rows[0].staleForMs.max).toBeGreaterThan(65);
   });
 
   test("requests that cross the link do not time out", async () => {
     const levels = ["--read-level", "QUORUM", "--write-level", "QUORUM"];
-    const { exit, rows } = await askQuorum(...THREE_CENTRES, "--wan", "3s", ...levels, ...SMALL);
+    const { exit, rows } = await runQuorum(...THREE_CENTRES, "--wan", "3s", ...levels, ...SMALL);
     expect(exit).toBe(0);
     expect(rows[0]).toMatchObject({ availability: 1, staleReadFraction: 0, lostUpdates: 0 });
   });
 
   test("the table shows the maximum staleness, and explains how it was measured", async () => {
-    const { out } = await cli("quorum", ...THREE_CENTRES, "--wan", "400ms", ...ONE, ...SMALL);
+    const { out } = await cli("quorum", ...THREE_CENTRES, "--wan", "400ms", ...LEVEL_ONE, ...SMALL);
     expect(out).toMatch(/^To span 10 round trips, .* 6 clients that pause 40\.0\sms/);
     expect(out).toMatch(/staleness p50 +max .*\n.* (3[5-9]\d|40\d)\sms /);
   });
@@ -99,7 +110,7 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
   const CHEAPEST = { r: 1, w: 3, readLevel: "LOCAL_ONE", writeLevel: "THREE" };
 
   test("the answer warns that they can be lost, and names the cheapest safe setting", async () => {
-    const { exit, advice, answer, durable, durableAdvice } = await askQuorum(
+    const { exit, advice, answer, durable, durableAdvice } = await runQuorum(
       ...[...LOSS, "--read-p99", "20"],
     );
     expect({ exit, w: advice.w, durable }).toEqual({ exit: 0, w: 1, durable: false });
@@ -112,8 +123,8 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
 
   test.each([[[]], [["--staleness", "1"]]])(
     "--durable selects a setting that preserves them: %j",
-    async (more) => {
-      const { advice, answer, durable } = await askQuorum(...LOSS, "--durable", ...more);
+    async (extraArgs) => {
+      const { advice, answer, durable } = await runQuorum(...LOSS, "--durable", ...extraArgs);
       expect({ advice, durable }).toEqual({ advice: CHEAPEST, durable: true });
       expect(answer.about).toContain("Acknowledged writes survive the loss of any data centre.");
       expect(answer.others[0]).toMatch(/losing one data centre can lose acknowledged writes$/);
@@ -121,20 +132,24 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
   );
 
   test("preserving them requires W to exceed the number of lost nodes", async () => {
-    const { advice, durable, durableAdvice } = await askQuorum("--survive", "nodes=1", ...SMALL);
+    const { advice, durable, durableAdvice } = await runQuorum("--survive", "nodes=1", ...SMALL);
     expect({ advice, durable }).toEqual({ advice: { r: 1, w: 1 }, durable: false });
     expect(durableAdvice).toEqual({ r: 1, w: 2 });
   });
 
   test("a safe write level that the flags exclude is named, but not measured", async () => {
-    const { exit, rows, answer, durableAdvice } = await askQuorum(...LOSS, ...ONE, "--durable");
+    const { exit, rows, answer, durableAdvice } = await runQuorum(
+      ...LOSS,
+      ...LEVEL_ONE,
+      "--durable",
+    );
     expect([exit, rows.length, durableAdvice]).toEqual([1, 1, null]);
     expect(answer.about.at(-1)).toContain("that preserves them is THREE, which was not measured");
   });
 
   test("a safe write level that is unavailable during the loss comes with a warning", async () => {
     const twoCentres = ["--dc", "a:3,b:3", "--wan", "20ms", "--survive", "dc=1"];
-    const { answer } = await askQuorum(...twoCentres, ...ONE, ...SMALL);
+    const { answer } = await runQuorum(...twoCentres, ...LEVEL_ONE, ...SMALL);
     expect(answer.about.join("\n")).toContain(
       "is QUORUM, but writes at that level fail during the loss",
     );
@@ -157,13 +172,13 @@ describe("a repeated --survive", () => {
     ["nodes=1", "dc=1", 0],
   ])("requires a setting to survive both %s and %s", async (first, second, expected) => {
     const losses = ["--survive", first, "--survive", second];
-    expect((await askQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses)).exit).toBe(expected);
+    expect((await runQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses)).exit).toBe(expected);
   });
 
   test("is restored from a saved command and from a result", async () => {
     const [file, out] = [path.join(dir, "saved.yaml"), path.join(dir, "saved")];
     const losses = ["--survive", "nodes=2", "--survive", "dc=1", "--save", file, "--out", out];
-    await askQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses);
+    await runQuorum("--dc", "a:3,b:3", ...LOCAL, ...losses);
     const required = "requests succeed after the loss of any 2 replicas, or any data centre";
     for (const [i, source] of [file, path.join(out, "result.json")].entries()) {
       const again = await cli("run", source, "--out", path.join(dir, `again-${i}`));
@@ -173,21 +188,21 @@ describe("a repeated --survive", () => {
 });
 
 describe("warnings about data centres", () => {
-  const NEAR = ["--dc", "a:1,b:1", ...ONE, ...SMALL];
+  const NO_WAN_DELAY = ["--dc", "a:1,b:1", ...LEVEL_ONE, ...SMALL];
 
   test("a distance of 0 ms is reported first, with or without requirements", async () => {
     const out = path.join(dir, "near");
-    const table = await cli("quorum", ...NEAR, "--out", out);
+    const table = await cli("quorum", ...NO_WAN_DELAY, "--out", out);
     expect(table.out.split("\n")[0]).toContain(ZERO_DISTANCE);
     expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain(ZERO_DISTANCE);
-    const { answer, warnings } = await askQuorum(...NEAR, "--p99", "50");
+    const { answer, warnings } = await runQuorum(...NO_WAN_DELAY, "--p99", "50");
     expect(answer.about[0]).toContain(ZERO_DISTANCE);
     expect(warnings).toEqual([answer.about[0]]);
   });
 
   test("a data centre without clients is reported", async () => {
     const sizes = ["--operations", "100", "--records", "10", "--clients", "1"];
-    const { warnings } = await askQuorum("--dc", "a:1,b:1", ...ONE, ...sizes);
+    const { warnings } = await runQuorum("--dc", "a:1,b:1", ...LEVEL_ONE, ...sizes);
     expect(warnings?.[1]).toMatch(/^There are no clients in b, /);
   });
 });

@@ -12,9 +12,9 @@ import { parseResult } from "../../../../../reports/model/result.ts";
 import { expectAsRecorded } from "../../../../promises/plans.ts";
 import { cli } from "../../run-cli.ts";
 
-const FEW = ["--n", "2", "--operations", "600", "--latency", "lnkd-disk"];
+const TWO_REPLICAS = ["--n", "2", "--operations", "600", "--latency", "lnkd-disk"];
 
-interface SomeAnswer {
+interface SweepAnswer {
   readonly factors: Readonly<Record<string, string | number>>;
   readonly rows: readonly QuorumRow[];
 }
@@ -34,10 +34,10 @@ describe("a sweep over quorums", () => {
   test("has a row for each R and W, and recommends the cheapest adequate setting", async () => {
     const out = path.join(dir, "report");
     const requirements = ["--staleness", "0", "--survive", "nodes=0", "--out", out];
-    const ran = await cli("quorum", ...FEW, ...requirements, "--json");
-    expect(ran.exit).toBe(0);
-    const document = JSON.parse(ran.out);
-    await expectAsRecorded("quorum", { exit: ran.exit, document });
+    const run = await cli("quorum", ...TWO_REPLICAS, ...requirements, "--json");
+    expect(run.exit).toBe(0);
+    const document = JSON.parse(run.out);
+    await expectAsRecorded("quorum", { exit: run.exit, document });
     const pairs = document.rows.map(({ r, w }: Record<string, number>) => [r, w]);
     expect(pairs).toEqual([[1, 1], [1, 2], [2, 1], [2, 2]]); // biome-ignore format: one line
     const [weakest, ...strict] = document.rows;
@@ -70,8 +70,8 @@ describe("a sweep over quorums", () => {
   });
 
   test("across data centres, covers each level and the level pairs with local reads", async () => {
-    const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms"];
-    const { exit, out } = await cli("quorum", ...where, ...SMALL, "--json");
+    const topology = ["--dc", "a:3,b:3,c:3", "--wan", "10ms"];
+    const { exit, out } = await cli("quorum", ...topology, ...SMALL, "--json");
     expect(exit).toBe(0);
     const document = JSON.parse(out);
     expect(document).toMatchObject({
@@ -91,9 +91,9 @@ describe("a sweep over quorums", () => {
       ...["ONE", "TWO", "THREE", "QUORUM", "LOCAL_ONE", "LOCAL_QUORUM", "EACH_QUORUM", "ALL"],
       ...["LOCAL_QUORUM EACH_QUORUM", "LOCAL_QUORUM QUORUM"],
     ]);
-    const promising = ["QUORUM", "EACH_QUORUM", "ALL", "LOCAL_QUORUM EACH_QUORUM"];
+    const guaranteedFresh = ["QUORUM", "EACH_QUORUM", "ALL", "LOCAL_QUORUM EACH_QUORUM"];
     for (const [level, row] of rows) {
-      expect([level, row.promisesFresh]).toEqual([level, promising.includes(level)]);
+      expect([level, row.promisesFresh]).toEqual([level, guaranteedFresh.includes(level)]);
       // While all nodes are up, a QUORUM write reaches every data centre before it is acknowledged.
       const isFresh = row.promisesFresh === true || level === "LOCAL_QUORUM QUORUM";
       expect(Object.keys(row.centres!)).toEqual(["a", "b", "c"]);
@@ -104,19 +104,28 @@ describe("a sweep over quorums", () => {
       }
       expect(row.staleForMs === undefined).toBe(isFresh);
       // A read from the local data centre takes less than the one-way WAN delay.
-      const isNear = /ONE|TWO|THREE|LOCAL/.test(level);
-      expect([level, row.readLatencyNs.p50 < 10e6]).toEqual([level, isNear]);
+      const isLocal = /ONE|TWO|THREE|LOCAL/.test(level);
+      expect([level, row.readLatencyNs.p50 < 10e6]).toEqual([level, isLocal]);
     }
-    const p50Of = (level: string) => rows.get(level)!.readLatencyNs.p50;
-    expect(p50Of("ONE")).toBeLessThanOrEqual(p50Of("LOCAL_QUORUM"));
+    const getReadP50 = (level: string) => rows.get(level)!.readLatencyNs.p50;
+    expect(getReadP50("ONE")).toBeLessThanOrEqual(getReadP50("LOCAL_QUORUM"));
   });
 
   test("measures staleness during the --survive loss if freshness is not guaranteed", async () => {
-    const where = ["--dc", "a:3,b:3,c:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
+    const topology = [
+      "--dc",
+      "a:3,b:3,c:3",
+      "--wan",
+      "10ms",
+      "--staleness",
+      "0",
+      "--survive",
+      "dc=1",
+    ];
     const out = path.join(dir, "loss");
-    const ran = await cli("quorum", ...where, ...SMALL, "--json", "--out", out);
-    expect(ran.exit).toBe(0);
-    const { advice, answer, rows } = JSON.parse(ran.out);
+    const run = await cli("quorum", ...topology, ...SMALL, "--json", "--out", out);
+    expect(run.exit).toBe(0);
+    const { advice, answer, rows } = JSON.parse(run.out);
     expect(advice).toEqual({ level: "QUORUM", r: 5, w: 5 });
     expect([answer.text, ...answer.about].join(" ")).toMatch(
       /^Recommended: QUORUM\. .* R=5 .* W=5 of N=9 .* Guaranteed: .*any data cent/,
@@ -154,15 +163,16 @@ describe("a sweep over quorums", () => {
 
   test("is undecided if there are too few operations to check a requirement", async () => {
     const level = ["--read-level", "ONE", "--write-level", "ONE", "--latency", "lnkd-disk"];
-    const ask = (...limits: string[]) => cli("quorum", ...SMALL, ...level, ...limits, "--json");
-    const [row] = JSON.parse((await ask()).out).rows;
+    const runQuorum = (...limits: string[]) =>
+      cli("quorum", ...SMALL, ...level, ...limits, "--json");
+    const [row] = JSON.parse((await runQuorum()).out).rows;
     const { readLatencyNs: read, writeLatencyNs: write, staleReadFraction } = row;
     for (const { p50, p99, p99Interval } of [read, write]) {
       expect(p99Interval[0]).toBeGreaterThanOrEqual(p50);
       expect(p99Interval[0]).toBeLessThanOrEqual(p99);
       expect(p99Interval[1]).toBeGreaterThanOrEqual(p99);
     }
-    const { exit, out } = await ask("--staleness", `${staleReadFraction}`);
+    const { exit, out } = await runQuorum("--staleness", `${staleReadFraction}`);
     expect(exit).toBe(2);
     expect(JSON.parse(out).answer.text).toMatch(
       /^Undecided: ONE may meet all requirements, but up to /,
@@ -170,15 +180,15 @@ describe("a sweep over quorums", () => {
   });
 
   test("names the closest setting and its unmet requirement if no setting qualifies", async () => {
-    const where = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
-    const ran = await cli("quorum", ...where, ...SMALL);
-    expect(ran.exit).toBe(1);
-    const nearest = "LOCAL_QUORUM for reads and EACH_QUORUM for writes";
-    const misses = "writes can fail while a data centre is down";
-    expect(ran.out).toContain(
-      `No level meets all requirements. The closest is ${nearest}, but ${misses}.\n`,
+    const topology = ["--dc", "a:3,b:3", "--wan", "10ms", "--staleness", "0", "--survive", "dc=1"];
+    const run = await cli("quorum", ...topology, ...SMALL);
+    expect(run.exit).toBe(1);
+    const closest = "LOCAL_QUORUM for reads and EACH_QUORUM for writes";
+    const unmetRequirement = "writes can fail while a data centre is down";
+    expect(run.out).toContain(
+      `No level meets all requirements. The closest is ${closest}, but ${unmetRequirement}.\n`,
     );
-    const json = await cli("quorum", ...FEW, "--write-p99", "0.001", "--json");
+    const json = await cli("quorum", ...TWO_REPLICAS, "--write-p99", "0.001", "--json");
     expect(json.exit).toBe(1);
     const document = JSON.parse(json.out);
     expect(document).toMatchObject({ advice: null, nearest: { w: 1 } });
@@ -189,8 +199,8 @@ describe("a sweep over quorums", () => {
 
   test("reports the levels that are impossible, and why others do not qualify", async () => {
     const few = ["--operations", "200", "--records", "100", "--clients", "4"];
-    const where = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
-    const { exit, out, err } = await cli("quorum", ...where, ...few);
+    const topology = ["--dc", "a:1,b:1", "--wan", "5ms", "--survive", "dc=1"];
+    const { exit, out, err } = await cli("quorum", ...topology, ...few);
     expect(exit).toBe(0);
     expect(err).toContain("skipped: level THREE requires 3 replicas, but N is 2");
     expect(out).toMatch(
@@ -207,10 +217,11 @@ describe("a sweep over quorums", () => {
     const out = path.join(dir, "lists");
     const sizes = ["--records", "100", "--operations", "100", "--latency", "lnkd-disk"];
     const lists = ["--n", "1,2", "--clients", "2", "--value", "100,1KiB"];
-    const ask = (...more: string[]) => cli("quorum", ...sizes, ...lists, "--p99", "1min", ...more);
-    const ran = await ask("--json", "--out", out);
-    expect(ran, ran.err).toMatchObject({ exit: 0 });
-    const { answers } = quorumSchema.parse(JSON.parse(ran.out)) as { answers: SomeAnswer[] };
+    const runQuorum = (...extraArgs: string[]) =>
+      cli("quorum", ...sizes, ...lists, "--p99", "1min", ...extraArgs);
+    const run = await runQuorum("--json", "--out", out);
+    expect(run, run.err).toMatchObject({ exit: 0 });
+    const { answers } = quorumSchema.parse(JSON.parse(run.out)) as { answers: SweepAnswer[] };
     expect(answers.map(({ factors, rows }) => [factors, rows.length])).toEqual([
       [{ n: 1, valueBytes: 100 }, 1],
       [{ n: 1, valueBytes: 1024 }, 1],
@@ -226,7 +237,7 @@ describe("a sweep over quorums", () => {
     expect(rows.at(-1)!.factors).toEqual({ n: 2, valueBytes: 1024, r: 2, w: 2 });
     expect(answer!.about[3]).toMatch(/^n 2, valueBytes 1024: Recommended: R=/);
     expect(config).toMatchObject({ n: ["1", "2"], value: ["100", "1KiB"], clients: "2" });
-    const text = (await ask()).out.trimEnd().split("\n");
+    const text = (await runQuorum()).out.trimEnd().split("\n");
     expect(text.slice(-5).map((line) => line.trim().split(/ {2,}/).slice(0, 2))).toEqual([
       ["n", "valueBytes"],
       ...[1, 2].flatMap((n) => [100, 1024].map((bytes) => [`${n}`, `${bytes}`])),
@@ -234,7 +245,7 @@ describe("a sweep over quorums", () => {
   });
 
   test("rejects invalid flags before anything runs", async () => {
-    for (const [words, text] of [
+    for (const [args, text] of [
       [["--latency", "wann"], "wan"],
       [["--workload", "write-reads"], "write-read"],
       [["--survive", "1"], "use nodes=K"],
@@ -258,7 +269,7 @@ describe("a sweep over quorums", () => {
       [["--dc", "a:3,b:3", "--wan", "10"], "as 200ms"],
       [["--dc", "a:3,b:3", "--survive", "dc=2"], "less than the number of data centres in --dc"],
     ] as const) {
-      const { exit, out, err } = await cli("quorum", ...FEW, ...words);
+      const { exit, out, err } = await cli("quorum", ...TWO_REPLICAS, ...args);
       expect({ exit, out }).toEqual({ exit: 64, out: "" });
       expect(err).toContain(text);
     }

@@ -23,7 +23,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, claims: readonly string[]): string {
+function writeExperiment(name: string, claims: readonly string[]): string {
   const file = path.join(dir, name);
   // Virtual time has no noise, so a single run of each setting is conclusive.
   const lines = [
@@ -44,18 +44,27 @@ function readsOneReplica({ cluster }: PlannedRun): boolean {
 
 test("`run` and `report` evaluate the claims, and set the exit code accordingly", async () => {
   const out = path.join(dir, "run");
-  const file = fileOf("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
-  const ran = await cli("run", file, "--out", out);
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/^r=1 staleReads > 1 % +holds/m);
+  const file = writeExperiment("all.yaml", ["r=2 staleReads < 1 %", "r=1 staleReads > 1 %"]);
+  const outcome = await cli("run", file, "--out", out);
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/^r=1 staleReads > 1 % +holds/m);
   const result = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")) as Result;
   expect(result.claims!.map(({ verdict }) => verdict)).toEqual(["holds", "holds"]);
   expect(fs.readFileSync(path.join(out, "report.html"), "utf8")).toContain("<h2>Claims</h2>");
   expect(fs.readFileSync(path.join(out, "claims.md"), "utf8")).toContain("| holds |");
 
-  const others = fileOf("others.yaml", ["{claim: r=1 staleReads < 1 %, published: 0 %}"]);
-  const judged = await cli("report", out, "--claims", others, "--out", path.join(dir, "other"));
-  expect(judged).toMatchObject({ exit: 1, out: expect.stringMatching(/fails .* 0 %$/m) });
+  const otherClaims = writeExperiment("others.yaml", [
+    "{claim: r=1 staleReads < 1 %, published: 0 %}",
+  ]);
+  const reported = await cli(
+    "report",
+    out,
+    "--claims",
+    otherClaims,
+    "--out",
+    path.join(dir, "other"),
+  );
+  expect(reported).toMatchObject({ exit: 1, out: expect.stringMatching(/fails .* 0 %$/m) });
   const junit = fs.readFileSync(path.join(dir, "other", "claims.xml"), "utf8");
   expect(junit).toContain('tests="1" failures="1"');
 });
@@ -96,11 +105,11 @@ test("`as` aliases name entries in rows and claims, and keep equal entries disti
 
 test("`run RESULT` detects that an engine writes 30 % more than before", async () => {
   // The factor is read from a file, because a rerun would reject a modified module.
-  const counted = path.join(dir, "counted.txt");
-  const writing = (factor: number) => fs.writeFileSync(counted, String(factor));
+  const factorFile = path.join(dir, "counted.txt");
+  const setWriteFactor = (factor: number) => fs.writeFileSync(factorFile, String(factor));
   const stats = `{ async open(options) {
     const { readFileSync } = process.getBuiltinModule("fs");
-    const factor = Number(readFileSync(${JSON.stringify(counted)}, "utf8"));
+    const factor = Number(readFileSync(${JSON.stringify(factorFile)}, "utf8"));
     const engine = await memoryModule.open(options);
     const stats = engine.stats.bind(engine);
     engine.stats = () => {
@@ -115,14 +124,14 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
   const workload = "{name: workloada, records: 500, operations: 2000}";
   fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
   const first = path.join(dir, "writes");
-  writing(1);
+  setWriteFactor(1);
   expect(await inProcessCli("run", file, "--out", first)).toMatchObject({ exit: 0 });
   const again = (name: string) => {
     return inProcessCli("run", first, "--allow-code", "--out", path.join(dir, `writes-${name}`));
   };
   const same = await again("same");
   expect(same).toMatchObject({ exit: 0, out: expect.stringMatching(/^writeAmpl.* holds/m) });
-  writing(1.3);
+  setWriteFactor(1.3);
   const more = await again("more");
   expect(more).toMatchObject({ exit: 1, out: expect.stringMatching(/^writeAmpl.* fails/m) });
 });
@@ -148,15 +157,15 @@ test("`run RESULT` reruns the experiment, and reports which metrics agree", asyn
   const fake = createFakeExecutor({ amendRow: addStaleReads });
   const run = (source: string, out: string) => cliWith(fake, "run", source, "--out", out);
   const [first, again] = [path.join(dir, "first"), path.join(dir, "again")];
-  const file = fileOf("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
+  const file = writeExperiment("again.yaml", ["r=2 staleReads < 1 %", "r=2 staleReads > 50 %"]);
   expect(await run(file, first)).toMatchObject({ exit: 1 });
   fs.rmSync(file);
-  const ran = await run(first, again);
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
+  const outcome = await run(first, again);
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/^r=1 w=1 staleReads within 2 points of [\d.]+ % +holds/m);
   // A claim that failed before and fails again agrees with the earlier result.
-  expect(ran.out).toMatch(/^r=2 staleReads > 50 % \(also failed before\) +fails/m);
-  expect(ran.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
+  expect(outcome.out).toMatch(/^r=2 staleReads > 50 % \(also failed before\) +fails/m);
+  expect(outcome.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
 
   // Simulates a first run on a different engine or machine.
   const document = path.join(first, "result.json");
@@ -168,17 +177,17 @@ test("`run RESULT` reruns the experiment, and reports which metrics agree", asyn
 });
 
 test("a result that contains code prints it, and runs only with --allow-code", async () => {
-  const mine = path.join(dir, "mine.mjs");
+  const engineFile = path.join(dir, "mine.mjs");
   const memory = pathToFileURL(path.resolve("engines/memory/memory.ts")).href;
-  fs.writeFileSync(mine, `export { memoryModule as engine } from "${memory}";\n`);
+  fs.writeFileSync(engineFile, `export { memoryModule as engine } from "${memory}";\n`);
   const file = path.join(dir, "mine.yaml");
   fs.writeFileSync(
     file,
-    `engine: ${mine}\nworkload: {name: workloada, records: 50, operations: 50}`,
+    `engine: ${engineFile}\nworkload: {name: workloada, records: 50, operations: 50}`,
   );
   const out = path.join(dir, "mine");
   expect(await fakeCli("run", file, "--with-code", "--out", out)).toMatchObject({ exit: 0 });
-  fs.rmSync(mine);
+  fs.rmSync(engineFile);
   const refused = await cli("run", out, "--out", path.join(dir, "refused"));
   expect(refused).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
   expect(refused.out).toContain("export { memoryModule as engine }");
@@ -189,16 +198,16 @@ test("a result that contains code prints it, and runs only with --allow-code", a
   const document = path.join(out, "result.json");
   const { modules: _, ...result } = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   fs.writeFileSync(document, JSON.stringify(result));
-  const ran = path.join(dir, "ran");
-  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(ran)}, "");\n`;
-  fs.writeFileSync(mine, `${code}export { memoryModule as engine } from "${memory}";\n`);
+  const outcome = path.join(dir, "ran");
+  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(outcome)}, "");\n`;
+  fs.writeFileSync(engineFile, `${code}export { memoryModule as engine } from "${memory}";\n`);
   const concealed = await cli("run", out, "--out", path.join(dir, "concealed"));
   expect(concealed).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
-  expect(fs.existsSync(ran)).toBe(false);
+  expect(fs.existsSync(outcome)).toBe(false);
 });
 
 test("an invalid claim is rejected with its line and column before anything runs", async () => {
-  const file = fileOf("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
+  const file = writeExperiment("wrong.yaml", ["r=1 staleReads > 1 %", "r=3 staleReads > 1 %"]);
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
   expect([exit, err]).toEqual([
     64,

@@ -22,7 +22,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, ...lines: string[]): string {
+function writeExperiment(name: string, ...lines: string[]): string {
   const file = path.join(dir, name);
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   return file;
@@ -32,23 +32,23 @@ const PLACEMENT = "placement: {strategy: [plain-random, random-tokens], nodes: 1
 
 test("computed metrics appear in all outputs without latencies, and can be rerun", async () => {
   const claim = "claims: random-tokens efficiency > plain-random";
-  const file = fileOf("placement.yaml", "repeat: 5", PLACEMENT, claim);
+  const file = writeExperiment("placement.yaml", "repeat: 5", PLACEMENT, claim);
   const out = path.join(dir, "placement");
-  const ran = await cli("run", file, "--out", out);
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/^Placement of keys on nodes: computed, not measured$/m);
-  expect(ran.out).toMatch(/^strategy +runs +spread +efficiency$/m);
-  expect(ran.out).not.toMatch(/p99|ops\/s|Nothing was measured/);
-  const textOf = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
-  const { rows } = JSON.parse(textOf("result.json")) as Result;
+  const outcome = await cli("run", file, "--out", out);
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/^Placement of keys on nodes: computed, not measured$/m);
+  expect(outcome.out).toMatch(/^strategy +runs +spread +efficiency$/m);
+  expect(outcome.out).not.toMatch(/p99|ops\/s|Nothing was measured/);
+  const readOutput = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
+  const { rows } = JSON.parse(readOutput("result.json")) as Result;
   expect(rows).toHaveLength(10);
   // Each repeat has its own ring.
   expect(new Set(rows.map(({ figures }) => figures!.spread)).size).toBe(10);
   const columns = "result,kind,startedAt,seed,engine,benchmark";
   const metricColumns = "factorStrategy,spread,efficiency";
-  expect(textOf("rows.csv").split("\n")[0]).toBe(`${columns},run,${metricColumns}`);
-  expect(textOf("medians.csv").split("\n")).toHaveLength(1 + 2 + 1);
-  const page = textOf("report.html");
+  expect(readOutput("rows.csv").split("\n")[0]).toBe(`${columns},run,${metricColumns}`);
+  expect(readOutput("medians.csv").split("\n")).toHaveLength(1 + 2 + 1);
+  const page = readOutput("report.html");
   expect(page).toContain("<h2>Placement of keys on nodes: computed, not measured</h2>");
   expect(page).not.toContain("<th>p99</th>");
 
@@ -58,16 +58,16 @@ test("computed metrics appear in all outputs without latencies, and can be rerun
 });
 
 test("one experiment can have both a computed and a measured part", async () => {
-  const file = fileOf(
+  const file = writeExperiment(
     "parts.yaml",
     "workload: {name: workloada, records: 10, operations: 10}",
     "parts:",
     "  measured: {engine: memory}",
     "  computed: {placement: random-tokens}",
   );
-  const ran = await cli("run", file, "--out", path.join(dir, "parts"));
-  expect(ran).toMatchObject({ exit: 0 });
-  expect(ran.out).toMatch(/computed, not measured.*^engine +runs +ops\/s/ms);
+  const outcome = await cli("run", file, "--out", path.join(dir, "parts"));
+  expect(outcome).toMatchObject({ exit: 0 });
+  expect(outcome.out).toMatch(/computed, not measured.*^engine +runs +ops\/s/ms);
 });
 
 test.each([
@@ -80,14 +80,19 @@ test.each([
     "placement is a computation and does not produce firstPing; its metrics are spread, efficiency",
   ],
 ])("the claim %s is rejected before anything runs", async (claim, reason) => {
-  const file = fileOf("wrong.yaml", PLACEMENT, "claims:", `  - ${claim}`);
+  const file = writeExperiment("wrong.yaml", PLACEMENT, "claims:", `  - ${claim}`);
   const { exit, err } = await cli("run", file, "--out", path.join(dir, "wrong"));
   expect([exit, err]).toEqual([64, expect.stringContaining(`wrong.yaml:3:5: ${reason}`)]);
   expect(fs.existsSync(path.join(dir, "wrong"))).toBe(false);
 });
 
 test("a claim about a computed metric is rejected for a measured run", async () => {
-  const file = fileOf("store.yaml", "workload: workloada", "claims:", "  - efficiency > 90 %");
+  const file = writeExperiment(
+    "store.yaml",
+    "workload: workloada",
+    "claims:",
+    "  - efficiency > 90 %",
+  );
   const { exit, err } = await cli("run", file, "--dry-run", "--out", dir);
   const reason =
     "store.yaml:3:5: workloada does not produce efficiency, which is a metric of placement";

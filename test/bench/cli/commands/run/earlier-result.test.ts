@@ -54,21 +54,21 @@ test("restored imports stay in the output folder, despite `..` paths and symlink
 
 test.each(["", '"schemaVersion": 1, '])(
   "an experiment file named result.json cannot run code: %s",
-  async (more) => {
+  async (extraField) => {
     const folder = fs.mkdtempSync(path.join(dir, "named-"));
-    const [module, mark, file] = ["m.mjs", "mark", "result.json"].map((name) =>
+    const [module, markerFile, file] = ["m.mjs", "mark", "result.json"].map((name) =>
       path.join(folder, name),
     );
     fs.writeFileSync(
       module!,
-      `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(mark)}, "")`,
+      `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(markerFile)}, "")`,
     );
-    fs.writeFileSync(file!, `{"title": "A", ${more}"engine": ${JSON.stringify(module)}}`);
+    fs.writeFileSync(file!, `{"title": "A", ${extraField}"engine": ${JSON.stringify(module)}}`);
     for (const given of [file!, folder]) {
       const { exit, err } = await cli("run", given, "--out", path.join(folder, "out"));
       expect(exit, err).not.toBe(0);
       expect(err).toContain("result.json");
     }
-    expect(fs.existsSync(mark!)).toBe(false);
+    expect(fs.existsSync(markerFile!)).toBe(false);
   },
 );

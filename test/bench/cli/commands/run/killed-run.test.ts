@@ -12,7 +12,7 @@ import { listReapers } from "../../../../support/process-tree.ts";
 import { cli } from "../../run-cli.ts";
 
 const MAIN = path.resolve("bench/cli/main.ts");
-const TIMES = { timeout: 600_000, interval: 50 };
+const POLLING = { timeout: 600_000, interval: 50 };
 
 let dir: string;
 
@@ -24,7 +24,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, ...lines: string[]): string {
+function writeExperiment(name: string, ...lines: string[]): string {
   const file = path.join(dir, name);
   fs.writeFileSync(file, lines.join("\n"));
   return file;
@@ -33,7 +33,7 @@ function fileOf(name: string, ...lines: string[]): string {
 test.runIf(fs.existsSync("/proc/self/stat"))(
   "after kill -9 of a run and its reaper, the next run removes its nodes and data (needs /proc)",
   async () => {
-    const endless = fileOf(
+    const endless = writeExperiment(
       "endless.yaml",
       ...["target: processes", "engine: memory", "cluster: {nodes: 2}"],
       "workload: {name: workloadc, records: 50, time: 1h}",
@@ -42,19 +42,19 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     const run = spawn(process.execPath, [MAIN, "run", endless, "--out", out], {
       stdio: ["ignore", "ignore", "pipe"],
     });
-    let told = "";
-    run.stderr.on("data", (text) => (told += text));
-    await vi.waitFor(() => expect(told).toContain("workloadc ..."), TIMES);
+    let stderr = "";
+    run.stderr.on("data", (text) => (stderr += text));
+    await vi.waitFor(() => expect(stderr).toContain("workloadc ..."), POLLING);
     const [name] = fs.readdirSync(out).filter((each) => each.startsWith("ringbench-data-"));
     const cluster = path.join(out, name!, "run");
     const paused = findNodePid(cluster, "n2")!;
     expect(findNodePid(cluster, "n1")).toBeGreaterThan(0);
     process.kill(paused, "SIGSTOP");
-    const ended = new Promise((resolve) => run.once("exit", resolve));
+    const exited = new Promise((resolve) => run.once("exit", resolve));
     for (const pid of listReapers(run.pid!)) process.kill(pid, "SIGKILL");
     run.kill("SIGKILL");
-    await ended;
-    await vi.waitFor(() => expect(findNodePid(cluster, "n1")).toBeUndefined(), TIMES);
+    await exited;
+    await vi.waitFor(() => expect(findNodePid(cluster, "n1")).toBeUndefined(), POLLING);
     expect(findLeftoverDataDirs(dir)).toEqual([path.join(out, name!)]);
 
     // A leftover folder that cannot be locked does not stop the next run.
@@ -64,7 +64,7 @@ test.runIf(fs.existsSync("/proc/self/stat"))(
     fs.writeFileSync(path.join(dir, "foreign", "runs.jsonl"), "");
 
     const workload = "workload: {name: workloadc, records: 9, operations: 9}";
-    const next = fileOf("next.yaml", "engine: memory", workload);
+    const next = writeExperiment("next.yaml", "engine: memory", workload);
     const { exit, err } = await cli("run", next, "--out", path.join(dir, "next"));
     expect(exit).toBe(0);
     expect(err).toContain("removed data left behind by a killed run: ");

@@ -87,16 +87,19 @@ test("a resumed result has a date for each row and session, also when published"
   expect([first, second!.rowCount]).toEqual([before.sessions![0], 1]);
   expect([result.startedAt, result.finishedAt]).toEqual([before.startedAt, second!.finishedAt]);
   expect(result.environment.loadAverage).toBe(before.environment.loadAverage);
-  const stamps = ({ rows }: Result) => rows.map((row) => [row.measuredAt, row.measuredOn]);
+  const listStamps = ({ rows }: Result) => rows.map((row) => [row.measuredAt, row.measuredOn]);
   const added = [expect.stringMatching(/^\d{4}-.*Z$/), before.rows[0]!.measuredOn];
-  expect(stamps(result)).toEqual([...stamps(before), added]);
+  expect(listStamps(result)).toEqual([...listStamps(before), added]);
   expect(added[1]).toMatch(/^[0-9a-f]{10}$/);
   expect(getResultAddress(result)).not.toBe(getResultAddress(before));
   expect(read(out, "report.html")).toContain("resumed, finished");
 
   const text = formatPublishedResult(result, { makerOf: [], licence: "CC0-1.0" });
   const published = parsePublished(text, "published").result;
-  expect([published.sessions, stamps(published)]).toEqual([result.sessions, stamps(result)]);
+  expect([published.sessions, listStamps(published)]).toEqual([
+    result.sessions,
+    listStamps(result),
+  ]);
   expect(fingerprintRows(published)).toEqual(fingerprintRows(result));
 });
 
@@ -116,8 +119,13 @@ test.each([
 });
 
 test("environments differ by Node, commit or source changes, but not by load or presets", () => {
-  const then = { ...readResult(FINISHED).environment, node: "v1", gitCommit: "a", gitChanges: {} };
-  const compare = (over: object) => compareEnvironments(then, { ...then, ...over });
+  const earlier = {
+    ...readResult(FINISHED).environment,
+    node: "v1",
+    gitCommit: "a",
+    gitChanges: {},
+  };
+  const compare = (overrides: object) => compareEnvironments(earlier, { ...earlier, ...overrides });
   expect(compare({ node: "v2", gitCommit: "b" })).toEqual(["Node v1, not v2", "commit a, not b"]);
   expect(compare({ gitChanges: { "engines/lsm/lsm.ts": "1" } })).toHaveLength(1);
   expect(compare({ loadAverage: 99, gitChanges: { "bench/presets/a.yaml": "1" } })).toEqual([]);
@@ -135,7 +143,7 @@ test("a journal of an earlier release resumes, with a warning about its rows", a
   expect(readResult(out)).toEqual(result);
 });
 
-function withoutResult(out: string): string {
+function removeResult(out: string): string {
   fs.rmSync(path.join(out, "result.json"));
   return out;
 }
@@ -143,8 +151,8 @@ function withoutResult(out: string): string {
 test.each([
   ["the folder of the original", () => FINISHED],
   ["a copy of that folder", copyFinished],
-  ["a copy of the original's journal", () => withoutResult(copyFinished())],
-  ["the original's journal in an earlier format", () => withoutResult(makeLegacy(copyFinished()))],
+  ["a copy of the original's journal", () => removeResult(copyFinished())],
+  ["the original's journal in an earlier format", () => removeResult(makeLegacy(copyFinished()))],
 ])("a rerun does not reuse the rows in %s", async (_, prepare) => {
   const out = prepare();
   const before = [read(out, "runs.jsonl"), read(FINISHED, "result.json")];

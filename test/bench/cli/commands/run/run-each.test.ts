@@ -15,18 +15,18 @@ test("runEach prints one document, and a failed claim outranks an undecided one"
   const common = "engine: memory\nworkload: {name: workloada, records: 50, operations: 50}\n";
   // A single run is inconclusive in real time, but conclusive in virtual time.
   const files = { open: "claims: opsPerSec > 1", wrong: "target: sim\nclaims: opsPerSec < 1" };
-  for (const [name, own] of Object.entries(files)) {
-    fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${own}\n`);
+  for (const [name, extraLines] of Object.entries(files)) {
+    fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${extraLines}\n`);
   }
-  let said = "";
-  const context = { ...createProcessContext([]), out: (text: string) => void (said += text) };
+  let stdout = "";
+  const context = { ...createProcessContext([]), out: (text: string) => void (stdout += text) };
   const exit = await runEach(context, Object.keys(files), true, async (name, { out }) => {
     const file = path.join(dir, `${name}.yaml`);
-    const ran = await fakeCli("run", file, "--json", "--out", path.join(dir, name));
-    out(ran.out);
-    return ran.exit;
+    const outcome = await fakeCli("run", file, "--json", "--out", path.join(dir, name));
+    out(outcome.out);
+    return outcome.exit;
   });
-  const results = Object.entries(JSON.parse(said) as Readonly<Record<string, Result>>);
+  const results = Object.entries(JSON.parse(stdout) as Readonly<Record<string, Result>>);
   expect(results.map(([name, { claims }]) => [name, claims![0]!.verdict])).toEqual([
     ["open", "undecided"],
     ["wrong", "fails"],

@@ -4,7 +4,7 @@ import path from "node:path";
 import { expect, test } from "vitest";
 import { cli } from "../../run-cli.ts";
 
-const FILE = `
+const EXPERIMENT = `
 target: sim
 engine: memory
 durability: group
@@ -18,17 +18,17 @@ load: {clients: 8}
 test("--histories saves histories, and only the linearizable keyspace's passes", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-histories-"));
   try {
-    fs.writeFileSync(path.join(dir, "e.yaml"), FILE);
+    fs.writeFileSync(path.join(dir, "e.yaml"), EXPERIMENT);
     const out = path.join(dir, "out");
-    const ran = await cli("run", path.join(dir, "e.yaml"), "--histories", "--out", out);
-    expect(ran.exit, ran.err).toBe(0);
-    expect(ran.err).toContain("check-history FILE --model register --format jsonl");
+    const outcome = await cli("run", path.join(dir, "e.yaml"), "--histories", "--out", out);
+    expect(outcome.exit, outcome.err).toBe(0);
+    expect(outcome.err).toContain("check-history FILE --model register --format jsonl");
     const files = fs.readdirSync(path.join(out, "histories")).sort();
-    const judge = ["--model", "register", "--format", "jsonl", "--json"];
+    const checkArgs = ["--model", "register", "--format", "jsonl", "--json"];
     const verdicts = [];
     for (const file of files) {
-      const judged = await cli("check-history", path.join(out, "histories", file), ...judge);
-      verdicts.push(JSON.parse(judged.out).linearizable);
+      const checked = await cli("check-history", path.join(out, "histories", file), ...checkArgs);
+      verdicts.push(JSON.parse(checked.out).linearizable);
     }
     expect(verdicts).toEqual([true, false]);
   } finally {

@@ -30,7 +30,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true, force: true });
 });
 
-function fileOf(name: string, ...lines: string[]): string {
+function writeExperiment(name: string, ...lines: string[]): string {
   const file = path.join(dir, name);
   fs.writeFileSync(file, `${lines.join("\n")}\n`);
   return file;
@@ -60,8 +60,8 @@ const SUMMARY = /^\d+ runs: \d+ configurations, each 2 times, interleaved; about
 
 test.each(PRESETS)("a dry run of preset %s prints a plan and runs nothing", async (name) => {
   // Uses --json, because the text output would first run each engine briefly.
-  const words = ["run", name, "--dry-run", "--repeat", "2", "--out", dir];
-  const { exit, out } = await cli(...words, "--json");
+  const args = ["run", name, "--dry-run", "--repeat", "2", "--out", dir];
+  const { exit, out } = await cli(...args, "--json");
   expect(exit).toBe(0);
   const plan = JSON.parse(out);
   const text = [...formatPlanSummary(plan, plan.runs, 1000), ...formatPlanDetails(plan, name)].join(
@@ -73,18 +73,26 @@ test.each(PRESETS)("a dry run of preset %s prints a plan and runs nothing", asyn
 });
 
 test("a dry run of a long plan times each engine briefly, and leaves no files", async () => {
-  const ran = await inProcessCli("run", "first-look", "--dry-run", "--repeat", "2", "--out", dir);
-  expect(ran).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
-  expect(ran.err).toContain("running each engine briefly");
+  const outcome = await inProcessCli(
+    "run",
+    "first-look",
+    "--dry-run",
+    "--repeat",
+    "2",
+    "--out",
+    dir,
+  );
+  expect(outcome).toMatchObject({ exit: 0, out: expect.stringMatching(SUMMARY) });
+  expect(outcome.err).toContain("running each engine briefly");
   expect(fs.readdirSync(dir).filter((each) => !each.endsWith(".yaml"))).toEqual([]);
 });
 
 test("progress lines show the settings that the run's label does not include", async () => {
   const settings = "{name: workloada, records: 10, operations: 10, value: [100, 1KiB]}";
-  const file = fileOf("values.yaml", "engine: [hashlog, 'null']", `workload: ${settings}`);
+  const file = writeExperiment("values.yaml", "engine: [hashlog, 'null']", `workload: ${settings}`);
   const { err } = await fakeCli("run", file, "--out", path.join(dir, "values"));
-  const ended = [...err.matchAll(/^\[\d\/4\] (.*): .* ops\/s/gm)].map(([, label]) => label);
-  expect(ended.toSorted()).toEqual([
+  const labels = [...err.matchAll(/^\[\d\/4\] (.*): .* ops\/s/gm)].map(([, label]) => label);
+  expect(labels.toSorted()).toEqual([
     "hashlog workloada, valueBytes 100",
     "hashlog workloada, valueBytes 1024",
     "null workloada, valueBytes 100",
@@ -122,13 +130,13 @@ test.each([
 });
 
 test("an unknown setting or engine is reported with its file, line and column", async () => {
-  const wrong = fileOf("wrong.yaml", "workload: workloada", "loda: {clients: 1}");
+  const wrong = writeExperiment("wrong.yaml", "workload: workloada", "loda: {clients: 1}");
   const mistake = await cli("run", wrong, "--out", path.join(dir, "out"));
   expect(mistake.exit).toBe(64);
   expect(mistake.err).toBe(
     `ringbench: ${wrong}:2:1: unknown setting "loda"; did you mean "load"?\n`,
   );
-  const engine = fileOf("engine.yaml", "workload: workloada", "engine: [lsm, lvldb]");
+  const engine = writeExperiment("engine.yaml", "workload: workloada", "engine: [lsm, lvldb]");
   const unknown = await cli("run", engine, "--out", path.join(dir, "out"));
   expect(unknown.exit).toBe(64);
   expect(unknown.err).toContain(`${engine}:2:15: unknown engine "lvldb"; use one of hashlog, lsm`);
@@ -137,7 +145,7 @@ test("an unknown setting or engine is reported with its file, line and column", 
 
 test("a missing latency file is reported with the experiment that refers to it", async () => {
   const cluster = "cluster: {latency: ./none.csv}";
-  const file = fileOf("latency.yaml", "workload: workloada", "target: sim", cluster);
+  const file = writeExperiment("latency.yaml", "workload: workloada", "target: sim", cluster);
   const { exit, err } = await cli("run", file, "--dry-run");
   expect(exit).toBe(64);
   expect(err).toBe(
@@ -154,13 +162,18 @@ test.each([
   ["store: postgres", /STORE_ADDRESS: postgres is not a store address/],
 ])("%s is rejected before anything runs", async (store, message) => {
   const out = path.join(dir, "refused");
-  const ran = await cli("run", fileOf("store.yaml", "workload: workloada", store), "--out", out);
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringMatching(message) });
+  const outcome = await cli(
+    "run",
+    writeExperiment("store.yaml", "workload: workloada", store),
+    "--out",
+    out,
+  );
+  expect(outcome).toMatchObject({ exit: 64, err: expect.stringMatching(message) });
   expect(fs.existsSync(out)).toBe(false);
 });
 
 test("a finished experiment is not rerun, and another one cannot use its folder", async () => {
-  const file = fileOf(
+  const file = writeExperiment(
     "small.yaml",
     "repeat: 2",
     "engine: {name: memory, memoryBytes: 1MiB}",
@@ -195,7 +208,7 @@ test("a finished experiment is not rerun, and another one cannot use its folder"
   expect(more.err).toContain("each 3 times, interleaved");
   expect(more.err).toContain("4 of them are already complete\n");
 
-  const changed = fileOf(
+  const changed = writeExperiment(
     "other.yaml",
     "engine: memory",
     "workload: {name: workloada, records: 50}",
@@ -206,7 +219,7 @@ test("a finished experiment is not rerun, and another one cannot use its folder"
 });
 
 test("recommendations are made per workload, and never suggest another workload", async () => {
-  const file = fileOf(
+  const file = writeExperiment(
     "skewed.yaml",
     JSON.stringify({
       target: "sim",
@@ -233,7 +246,7 @@ test("recommendations are made per workload, and never suggest another workload"
 });
 
 test("cluster results are printed with their stale reads and a recommendation", async () => {
-  const file = fileOf(
+  const file = writeExperiment(
     "far.yaml",
     JSON.stringify({
       target: "sim",
@@ -247,17 +260,17 @@ test("cluster results are printed with their stale reads and a recommendation", 
   );
   const { exit, out } = await cli("run", file, "--out", path.join(dir, "far"));
   expect(exit).toBe(0);
-  const lineOf = (level: string) => out.split("\n").find((line) => line.startsWith(`${level} `))!;
+  const findLine = (level: string) => out.split("\n").find((line) => line.startsWith(`${level} `))!;
   expect(out).toMatch(/^engine .* errors {2}stale reads$/m);
-  for (const level of ["ONE", "LOCAL_QUORUM"]) expect(lineOf(level)).toMatch(/ [1-9][\d.]* %$/);
-  for (const level of ["QUORUM", "ALL"]) expect(lineOf(level)).toMatch(/ 0 %$/);
+  for (const level of ["ONE", "LOCAL_QUORUM"]) expect(findLine(level)).toMatch(/ [1-9][\d.]* %$/);
+  for (const level of ["QUORUM", "ALL"]) expect(findLine(level)).toMatch(/ 0 %$/);
   expect(out).toMatch(
     /^write-read: .* inconclusive between [^(]* QUORUM [^(]*\(.*\) and .* ALL .*: about 3 runs/m,
   );
 });
 
 test("an lsm run that waits for compactions has a model estimate, unless skewed", async () => {
-  const file = fileOf(
+  const file = writeExperiment(
     "model.yaml",
     "engine: {name: lsm, compaction: [leveled, tiered], memtableBytes: 64KiB, compress: false}",
     "workload:",

@@ -32,11 +32,11 @@ const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fiel
 
 test("a running cluster is loaded by several processes", async () => {
   const { address } = await clusterUp(path.join(dir, "cluster"), "--nodes", "1");
-  const words = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
-  expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
-  const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2");
-  expect(ran, ran.err).toMatchObject({ exit: 0 });
-  const [row] = resultSchema.parse(JSON.parse(ran.out)).rows;
+  const args = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
+  expect(await cli("ycsb", "load", ...args)).toMatchObject({ exit: 0 });
+  const outcome = await cli("ycsb", "run", ...args, "-threads", "3", "--cores", "2");
+  expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+  const [row] = resultSchema.parse(JSON.parse(outcome.out)).rows;
   expect(row).toMatchObject({ operations: 2000, errors: 0, cores: 2, concurrency: 3 });
   expect(row!.generators!.map(({ agent }) => agent)).toEqual([
     expect.stringContaining("127.0.0.1:"),
@@ -46,12 +46,12 @@ test("a running cluster is loaded by several processes", async () => {
 
 test("each value of --cores gets its own YCSB summary and result row", async () => {
   const out = path.join(dir, "out");
-  const words = ["--engine", "lsm", "--dir", path.join(dir, "lsm"), "--preset", "workloada"];
-  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
-  const both = [...words, ...SIZES, "-threads", "3", "--cores", "2,1"];
-  const ran = await cli("ycsb", "run", ...both, "--out", out);
-  expect(ran, ran.err).toMatchObject({ exit: 0 });
-  const texts = ran.out.split(/^(?=\[OVERALL\], Cores, )/m);
+  const args = ["--engine", "lsm", "--dir", path.join(dir, "lsm"), "--preset", "workloada"];
+  expect(await cli("ycsb", "load", ...args, ...SIZES)).toMatchObject({ exit: 0 });
+  const coreArgs = [...args, ...SIZES, "-threads", "3", "--cores", "2,1"];
+  const outcome = await cli("ycsb", "run", ...coreArgs, "--out", out);
+  expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+  const texts = outcome.out.split(/^(?=\[OVERALL\], Cores, )/m);
   expect(texts).toEqual([1, 2].map((cores) => expect.stringContaining(`Cores, ${cores}\n`)));
   for (const text of texts) expect(text.match(/^\[OVERALL\], Throughput/gm)).toHaveLength(1);
   const kept = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
@@ -62,17 +62,17 @@ test("each value of --cores gets its own YCSB summary and result row", async () 
 });
 
 test("a failure with more cores keeps the results for fewer cores", async () => {
-  const mine = writeEngineVariant(
+  const engineFile = writeEngineVariant(
     dir,
     "lonely",
     '{ attach: () => Promise.reject(new Error("no thread")) }',
   );
-  const words = ["--engine", mine, "--dir", path.join(dir, "lonely"), "--preset", "workloada"];
-  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
-  const both = ["-threads", "2", "--cores", "1,2"];
-  const ran = await cli("ycsb", "run", ...words, ...SIZES, ...both);
-  expect(ran).toMatchObject({ exit: 70, err: expect.stringContaining("no thread") });
-  expect(ran.out.match(/^\[OVERALL\], Cores, \d/gm)).toEqual(["[OVERALL], Cores, 1"]);
+  const args = ["--engine", engineFile, "--dir", path.join(dir, "lonely"), "--preset", "workloada"];
+  expect(await cli("ycsb", "load", ...args, ...SIZES)).toMatchObject({ exit: 0 });
+  const coreArgs = ["-threads", "2", "--cores", "1,2"];
+  const outcome = await cli("ycsb", "run", ...args, ...SIZES, ...coreArgs);
+  expect(outcome).toMatchObject({ exit: 70, err: expect.stringContaining("no thread") });
+  expect(outcome.out.match(/^\[OVERALL\], Cores, \d/gm)).toEqual(["[OVERALL], Cores, 1"]);
 });
 
 test("a permanent engine failure keeps the results measured up to that point", async () => {
@@ -86,12 +86,19 @@ test("a permanent engine failure keeps the results measured up to that point", a
     };
     return opened;
   } }`;
-  const mine = writeEngineVariant(dir, "failing", failing);
-  const words = ["--engine", mine, "--dir", path.join(dir, "failing"), "--preset", "workloada"];
-  expect(await cli("ycsb", "load", ...words, ...SIZES)).toMatchObject({ exit: 0 });
-  const ran = await cli("ycsb", "run", ...words, ...SIZES, "-threads", "2", "--cores", "2");
-  expect(ran).toMatchObject({ exit: 70, err: expect.stringContaining("a bug of the engine") });
-  expect(ran.out).toContain("[UPDATE], Return=OK");
+  const engineFile = writeEngineVariant(dir, "failing", failing);
+  const args = [
+    "--engine",
+    engineFile,
+    "--dir",
+    path.join(dir, "failing"),
+    "--preset",
+    "workloada",
+  ];
+  expect(await cli("ycsb", "load", ...args, ...SIZES)).toMatchObject({ exit: 0 });
+  const outcome = await cli("ycsb", "run", ...args, ...SIZES, "-threads", "2", "--cores", "2");
+  expect(outcome).toMatchObject({ exit: 70, err: expect.stringContaining("a bug of the engine") });
+  expect(outcome.out).toContain("[UPDATE], Return=OK");
 });
 
 test.each([
@@ -99,8 +106,8 @@ test.each([
   ["with uniform requests", ["requestdistribution=uniform", "ringbench.seed=7", "threadcount=3"]],
 ])("a worker process rebuilds the same workload, %s", (_, overrides) => {
   const resolved = resolveProperties([], ["recordcount=500", ...overrides]);
-  const made = makeWorkload(toNamedWorkload(resolved)) as CoreWorkload;
-  expect(made.settings).toEqual(resolved.core);
+  const workload = makeWorkload(toNamedWorkload(resolved)) as CoreWorkload;
+  expect(workload.settings).toEqual(resolved.core);
 });
 
 test.each([
@@ -118,32 +125,39 @@ test.each([
     "--cluster ADDRESS -threads 2 --cores 2 -p fieldlengthdistribution=histogram",
     "requires a file",
   ],
-])("ycsb run %s is rejected before a store is opened", async (words, reason) => {
+])("ycsb run %s is rejected before a store is opened", async (args, reason) => {
   fs.writeFileSync(path.join(dir, "hist.txt"), "BlockSize\t10\n0\t1\n");
   const histogram = ["-p", `fieldlengthhistogram=${path.join(dir, "hist.txt")}`];
   const address = `127.0.0.1:${await findUnusedPort()}`;
-  const given = words
+  const flags = args
     .replace("ADDRESS", address)
     .replace("DIR", path.join(dir, "absent"))
     .split(" ");
-  const ran = await cli("ycsb", "run", "--preset", "workloada", ...histogram, ...given);
-  expect(ran).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
+  const outcome = await cli("ycsb", "run", "--preset", "workloada", ...histogram, ...flags);
+  expect(outcome).toMatchObject({ exit: 64, err: expect.stringContaining(reason) });
 });
 
 test("ycsb run --cores rejects a single-threaded engine by name", async () => {
-  const mine = writeSingleThreadedEngine(dir);
-  const words = ["--engine", mine, "--dir", path.join(dir, "mine"), "--preset", "workloada"];
-  const ran = await cli("ycsb", "run", ...words, "-threads", "2", "--cores", "2");
-  expect(ran).toMatchObject({
+  const engineFile = writeSingleThreadedEngine(dir);
+  const args = ["--engine", engineFile, "--dir", path.join(dir, "mine"), "--preset", "workloada"];
+  const outcome = await cli("ycsb", "run", ...args, "-threads", "2", "--cores", "2");
+  expect(outcome).toMatchObject({
     exit: 64,
     err: expect.stringContaining("mine.mjs: only one thread"),
   });
 });
 
 test("ycsb run --cores rejects a custom store module", async () => {
-  const own = ["ycsb", "run", "--store", "./mine.ts#mine://here", "--preset", "workloada"];
-  const ran = await cli(...own, "-threads", "2", "--cores", "2");
-  expect(ran).toMatchObject({
+  const customStoreArgs = [
+    "ycsb",
+    "run",
+    "--store",
+    "./mine.ts#mine://here",
+    "--preset",
+    "workloada",
+  ];
+  const outcome = await cli(...customStoreArgs, "-threads", "2", "--cores", "2");
+  expect(outcome).toMatchObject({
     exit: 64,
     err: expect.stringContaining("cannot load a custom store module"),
   });
@@ -156,13 +170,13 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("a database is loaded by several processes", async () => {
       const port = await findUnusedPort();
-      const plain = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
-      await startServer("redis-server", ["--port", `${port}`, ...plain], port);
-      const words = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];
-      expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
-      const ran = await cli("ycsb", "run", ...words, "-threads", "3", "--cores", "2", "--json");
-      expect(ran, ran.err).toMatchObject({ exit: 0 });
-      const [row] = parseResult(ran.out).rows;
+      const serverArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
+      await startServer("redis-server", ["--port", `${port}`, ...serverArgs], port);
+      const args = ["--store", `redis://127.0.0.1:${port}`, "--preset", "workloadb", ...SIZES];
+      expect(await cli("ycsb", "load", ...args)).toMatchObject({ exit: 0 });
+      const outcome = await cli("ycsb", "run", ...args, "-threads", "3", "--cores", "2", "--json");
+      expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+      const [row] = parseResult(outcome.out).rows;
       expect(row).toMatchObject({ engine: "redis", operations: 2000, errors: 0, cores: 2 });
       expect(row!.generators).toHaveLength(2);
     });

@@ -16,13 +16,13 @@ let dir = "";
 
 beforeAll(() => {
   dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-failing-"));
-  const at = (file: string) => JSON.stringify(path.resolve(file));
+  const quotePath = (file: string) => JSON.stringify(path.resolve(file));
   for (const name of ["hashlog", "lsm", "memory"]) {
     // A disk of 2 MiB, in memory.
     fs.writeFileSync(
       path.join(dir, `${name}.ts`),
-      `import { ${name}Module as inner } from ${at(`engines/${name}/${name}.ts`)};
-       import { createSmallMemoryDisk } from ${at("test/engines/support/disk.ts")};
+      `import { ${name}Module as inner } from ${quotePath(`engines/${name}/${name}.ts`)};
+       import { createSmallMemoryDisk } from ${quotePath("test/engines/support/disk.ts")};
        const { fileSystem } = createSmallMemoryDisk(2 * 1024 * 1024);
        const settings = ${name === "lsm" ? "{ memtableBytes: 65536 }" : "{}"};
        export const engine = { ...inner, name: "full-${name}", version: () => "1",
@@ -42,12 +42,12 @@ describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
     fs.copyFileSync(module, copy);
     const args = ["--engine", copy, "--dir", path.join(dir, "data"), "--preset", "workloada"];
     const size = ["-p", "recordcount=30000", "-threads", String(clients)];
-    const said = await cli("ycsb", "load", ...args, ...size, "--out", out);
-    expect({ exit: said.exit, err: said.err }).toMatchObject({ exit: 70 });
-    expect(said.out).toMatch(/^\[OVERALL\], RunTime/);
-    expect(said.out).toContain("[OVERALL], Partial, 1\n");
-    expect(said.out).toMatch(/^\[INSERT\], Return=OK, [1-9]/m);
-    const last = said.err.trimEnd().split("\n").at(-1)!;
+    const outcome = await cli("ycsb", "load", ...args, ...size, "--out", out);
+    expect({ exit: outcome.exit, err: outcome.err }).toMatchObject({ exit: 70 });
+    expect(outcome.out).toMatch(/^\[OVERALL\], RunTime/);
+    expect(outcome.out).toContain("[OVERALL], Partial, 1\n");
+    expect(outcome.out).toMatch(/^\[INSERT\], Return=OK, [1-9]/m);
+    const last = outcome.err.trimEnd().split("\n").at(-1)!;
     expect(last).toMatch(/^ringbench: ENGINE_NO_SPACE: .*; free some space, .*restart/);
     const result = resultSchema.parse(
       JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")),
@@ -63,7 +63,7 @@ describe.each(["hashlog", "lsm", "memory"])("%s on a full disk", (name) => {
 // An lsm background thread is still running when the load stops. The process must wait for that
 // thread, and then report the error.
 test("an lsm load stops cleanly on a real full disk, if mounting is permitted", () => {
-  for (let time = 0; time < (process.env.RINGBENCH_NIGHTLY === "1" ? 4 : 1); time++) {
+  for (let attempt = 0; attempt < (process.env.RINGBENCH_NIGHTLY === "1" ? 4 : 1); attempt++) {
     const disk = mountSmallDisk(64 * 1024 * 1024);
     if (disk === undefined) {
       process.stdout.write("mounting is not permitted: only the in-memory full disk was tested\n");

@@ -9,21 +9,21 @@ import { summarizeLog } from "../../../../../reports/hdr/log-summary.ts";
 import type { Interval, Result } from "../../../../../reports/model/result.ts";
 import { resolveProperties } from "../../../../../workloads/ycsb/core-settings.ts";
 
-function histogramOf(valueNs: number): string {
+function encodeHistogram(valueNs: number): string {
   const histogram = new Histogram();
   histogram.record(valueNs);
   return encodeBase64(histogram);
 }
 
-function interval(startMs: number, warmup: boolean): Interval {
+function createInterval(startMs: number, warmup: boolean): Interval {
   return {
     startMs,
     durationMs: 100,
     warmup,
     operations: 1,
     errors: 0,
-    serviceHistograms: { READ: histogramOf(7_000) },
-    responseHistograms: { READ: histogramOf(93_000) },
+    serviceHistograms: { READ: encodeHistogram(7_000) },
+    responseHistograms: { READ: encodeHistogram(93_000) },
   };
 }
 
@@ -38,7 +38,11 @@ test.each([
     try {
       const properties = [`measurement.interval=${clock}`, `hdrhistogram.output.path=${dir}/`];
       const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], properties);
-      const intervals = [interval(0, true), interval(100, false), interval(200, false)];
+      const intervals = [
+        createInterval(0, true),
+        createInterval(100, false),
+        createInterval(200, false),
+      ];
       const result = { rows: [{ intervals }], startedAt: new Date(1.7e12).toISOString() };
       writeYcsbOutput({ out() {} }, result as unknown as Result, client, true);
       const found: Record<string, number> = {};

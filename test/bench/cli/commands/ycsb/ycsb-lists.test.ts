@@ -13,14 +13,21 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-ycsb-lists-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 const SIZES = ["-p", "recordcount=100", "-p", "operationcount=200", "-p", "fieldlength=10"];
-const WORDS = ["--engine", "hashlog", "--dir", path.join(dir, "data"), "--preset", "workloadd"];
+const STORE_ARGS = [
+  "--engine",
+  "hashlog",
+  "--dir",
+  path.join(dir, "data"),
+  "--preset",
+  "workloadd",
+];
 
 test("each combination runs on the store as the previous run left it", async () => {
-  expect(await cli("ycsb", "load", ...WORDS, ...SIZES)).toMatchObject({ exit: 0 });
+  expect(await cli("ycsb", "load", ...STORE_ARGS, ...SIZES)).toMatchObject({ exit: 0 });
   const lists = ["-threads", "1,4", "--durability", "os,group", "--cache", "8MiB"];
-  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
-  expect(ran, ran.err).toMatchObject({ exit: 0 });
-  const { rows, config } = resultSchema.parse(JSON.parse(ran.out));
+  const outcome = await cli("ycsb", "run", ...STORE_ARGS, ...SIZES, ...lists, "--json");
+  expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+  const { rows, config } = resultSchema.parse(JSON.parse(outcome.out));
   const found = rows.map(({ factors, concurrency, durability }) => {
     return [factors, concurrency, durability];
   });
@@ -38,15 +45,15 @@ test("each combination runs on the store as the previous run left it", async () 
 
 test("the first list on the command line varies most slowly", async () => {
   const lists = ["--cache", "8MiB,16MiB", "-threads", "1,4"];
-  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, ...lists, "--json");
-  const { rows } = resultSchema.parse(JSON.parse(ran.out));
+  const outcome = await cli("ycsb", "run", ...STORE_ARGS, ...SIZES, ...lists, "--json");
+  const { rows } = resultSchema.parse(JSON.parse(outcome.out));
   expect(rows.map(({ concurrency }) => concurrency)).toEqual([1, 4, 1, 4]);
 });
 
 test("YCSB's text output names the varied settings before the results of each run", async () => {
-  const ran = await cli("ycsb", "run", ...WORDS, ...SIZES, "--think-time", "0ms,1ms");
-  expect(ran, ran.err).toMatchObject({ exit: 0 });
-  const heads = ran.out.match(/^\[OVERALL\], (ThinkMs, \d|Throughput)/gm);
+  const outcome = await cli("ycsb", "run", ...STORE_ARGS, ...SIZES, "--think-time", "0ms,1ms");
+  expect(outcome, outcome.err).toMatchObject({ exit: 0 });
+  const heads = outcome.out.match(/^\[OVERALL\], (ThinkMs, \d|Throughput)/gm);
   expect(heads).toEqual([0, 1].flatMap((ms) => [`[OVERALL], ThinkMs, ${ms}`, THROUGHPUT]));
 });
 
@@ -61,16 +68,16 @@ test.each([
     "a single value of --think-time",
   ],
   ["run --warmup 0,10 -p hdrhistogram.fileoutput=true", "a single value of --warmup"],
-])("ycsb %s is rejected before anything runs", async (words, reason) => {
-  const [phase, ...more] = words.split(" ");
-  const ran = await cli("ycsb", phase!, ...WORDS, ...SIZES, ...more);
-  expect(ran).toMatchObject({ exit: 64, out: "", err: expect.stringContaining(reason) });
+])("ycsb %s is rejected before anything runs", async (args, reason) => {
+  const [phase, ...flags] = args.split(" ");
+  const outcome = await cli("ycsb", phase!, ...STORE_ARGS, ...SIZES, ...flags);
+  expect(outcome).toMatchObject({ exit: 64, out: "", err: expect.stringContaining(reason) });
 });
 
 test("a list of durabilities is rejected for a database that is already running", async () => {
   const store = ["--store", `redis://127.0.0.1:${await findUnusedPort()}`, "--preset", "workloadb"];
-  const ran = await cli("ycsb", "run", ...store, "--durability", "os,group");
-  expect(ran).toMatchObject({
+  const outcome = await cli("ycsb", "run", ...store, "--durability", "os,group");
+  expect(outcome).toMatchObject({
     exit: 64,
     err: expect.stringContaining("--durability has no effect on a running server"),
   });

@@ -26,13 +26,13 @@ afterAll(() => {
 
 const SIZES = ["recordcount=200", "fieldlength=10", "operationcount=400"];
 
-function words(...properties: string[]): string[] {
+function toPropertyArgs(...properties: string[]): string[] {
   return [...SIZES, ...properties].flatMap((property) => ["-p", property]);
 }
 
 function runNull(...properties: string[]) {
   const store = ["--engine", "null", "--preset", "workloadc"];
-  return cli("ycsb", "run", ...store, ...words(...properties));
+  return cli("ycsb", "run", ...store, ...toPropertyArgs(...properties));
 }
 
 describe("reporting properties", () => {
@@ -63,11 +63,11 @@ describe("reporting properties", () => {
   });
 
   test("measurement.interval=intended prints response times without a prefix", async () => {
-    const offer = ["target=2000", "threadcount=2"];
-    const intended = await runNull("measurement.interval=intended", ...offer);
+    const loadProperties = ["target=2000", "threadcount=2"];
+    const intended = await runNull("measurement.interval=intended", ...loadProperties);
     expect(intended.out).toContain("[READ], Operations, 400\n");
     expect(intended.out).not.toContain("Intended-");
-    const op = await runNull("measurement.interval=op", ...offer);
+    const op = await runNull("measurement.interval=op", ...loadProperties);
     expect(op.out).toContain("[READ], Operations, 400\n");
   });
 
@@ -104,7 +104,7 @@ describe("reporting properties", () => {
     const out = path.join(dir, "report");
     const store = ["--engine", "null", "--preset", "workloada", "--out", out];
     const ratio = ["fieldlength=1000", "ringbench.compressionratio=0.3"];
-    const { exit, err } = await cli("ycsb", "run", ...store, ...words(...ratio));
+    const { exit, err } = await cli("ycsb", "run", ...store, ...toPropertyArgs(...ratio));
     expect(exit).toBe(0);
     const line =
       /^ringbench: values compress to ([\d.]+) % of their size by lz4, ([\d.]+) % by deflate, .*$/m;
@@ -122,7 +122,7 @@ describe("reporting properties", () => {
 
 describe("failed inserts during a load", () => {
   /** Writes a variant of the memory engine whose first `times` puts fail. */
-  function flaky(times: number): string {
+  function writeFlakyEngine(times: number): string {
     const file = path.join(dir, `flaky-${times}.mjs`);
     const memory = path.resolve("engines/memory/memory.ts");
     const errors = path.resolve("engines/errors.ts");
@@ -146,12 +146,12 @@ describe("failed inserts during a load", () => {
   }
 
   async function load(failures: number, ...properties: string[]) {
-    const store = ["--engine", flaky(failures), "--dir", path.join(dir, "data")];
+    const store = ["--engine", writeFlakyEngine(failures), "--dir", path.join(dir, "data")];
     const preset = ["--preset", "workloada", "--json"];
-    return cli("ycsb", "load", ...store, ...preset, ...words(...properties));
+    return cli("ycsb", "load", ...store, ...preset, ...toPropertyArgs(...properties));
   }
 
-  const insertsOf = (out: string) =>
+  const getInsertReturns = (out: string) =>
     resultSchema
       .parse(JSON.parse(out))
       .rows[0]!.perOperation.find(({ operation }) => operation === "INSERT")!.returns;
@@ -160,7 +160,7 @@ describe("failed inserts during a load", () => {
     const retry = "core_workload_insertion_retry_limit=2";
     const pause = "core_workload_insertion_retry_interval=1";
     const { exit, out, err } = await load(2, retry, pause);
-    expect(insertsOf(out)).toEqual({ OK: 200, ERROR: 2 });
+    expect(getInsertReturns(out)).toEqual({ OK: 200, ERROR: 2 });
     // Each pause is at least 0.8 s.
     expect(resultSchema.parse(JSON.parse(out)).rows[0]!.elapsedNs).toBeGreaterThan(1.6e9);
     expect(err).toContain(
@@ -177,14 +177,14 @@ describe("failed inserts during a load", () => {
 
   test("do not stop the load with core_workload_insertion_keep_going_on_error", async () => {
     const { out } = await load(3, "core_workload_insertion_keep_going_on_error=true");
-    expect(insertsOf(out)).toEqual({ OK: 197, ERROR: 3 });
+    expect(getInsertReturns(out)).toEqual({ OK: 197, ERROR: 3 });
   });
 });
 
 test("the intervals of a row add up to its total number of operations", async () => {
   const { out } = await cli(
     ...["ycsb", "run", "--engine", "null", "--preset", "workloadb", "--json"],
-    ...words("operationcount=300", "target=1000"),
+    ...toPropertyArgs("operationcount=300", "target=1000"),
   );
   const [row] = resultSchema.parse(JSON.parse(out)).rows;
   // The run takes 300 ms, so it spans several intervals of 100 ms.
@@ -196,8 +196,8 @@ test("the intervals of a row add up to its total number of operations", async ()
 });
 
 describe("existing YCSB property files", () => {
-  const load = (file: string, ...more: string[]) =>
-    cli("ycsb", "load", "--engine", "null", "-P", file, ...more);
+  const load = (file: string, ...extraArgs: string[]) =>
+    cli("ycsb", "load", "--engine", "null", "-P", file, ...extraArgs);
 
   test("measurementtype=histogram from YCSB's template runs, with a note", async () => {
     const file = path.join(dir, "template");

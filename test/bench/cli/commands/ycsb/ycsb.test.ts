@@ -25,8 +25,16 @@ describe("ycsb", () => {
       /^\[OVERALL\], RunTime\(ms\), \d+\n\[OVERALL\], Throughput\(ops\/sec\), /,
     );
     expect(load.out).toContain("[INSERT], Return=OK, 300\n");
-    const more = ["-p", "operationcount=1000", "-threads", "4", "-p", "dataintegrity=false"];
-    const run = await cli("ycsb", "run", ...store, "--preset", "workloada", ...workload, ...more);
+    const extraArgs = ["-p", "operationcount=1000", "-threads", "4", "-p", "dataintegrity=false"];
+    const run = await cli(
+      "ycsb",
+      "run",
+      ...store,
+      "--preset",
+      "workloada",
+      ...workload,
+      ...extraArgs,
+    );
     expect(run.exit).toBe(0);
     const reads = /\[READ\], Return=OK, (\d+)/.exec(run.out)!;
     const updates = /\[UPDATE\], Return=OK, (\d+)/.exec(run.out)!;
@@ -36,19 +44,25 @@ describe("ycsb", () => {
 
   test.each([[], ["--nodes", "1"]])(
     "a second run reports that it overwrote the inserts of the first: %j",
-    async (...on) => {
-      const store = ["--engine", "lsm", "--dir", path.join(dir, `twice-${on.length}`), ...on];
-      const words = [...store, "--preset", "workloadd", ...workload, "-p", "operationcount=400"];
-      expect(await cli("ycsb", "load", ...words)).toMatchObject({ exit: 0 });
-      const first = await cli("ycsb", "run", ...words);
+    async (...clusterArgs) => {
+      const store = [
+        "--engine",
+        "lsm",
+        "--dir",
+        path.join(dir, `twice-${clusterArgs.length}`),
+        ...clusterArgs,
+      ];
+      const args = [...store, "--preset", "workloadd", ...workload, "-p", "operationcount=400"];
+      expect(await cli("ycsb", "load", ...args)).toMatchObject({ exit: 0 });
+      const first = await cli("ycsb", "run", ...args);
       expect(first).toMatchObject({ exit: 0, err: expect.not.stringContaining("earlier run") });
       const inserts = Number(/^\[INSERT\], Return=OK, (\d+)$/m.exec(first.out)![1]);
-      const second = await cli("ycsb", "run", ...words);
-      const told = expect.stringMatching(
+      const second = await cli("ycsb", "run", ...args);
+      const overwriteNote = expect.stringMatching(
         /inserts overwrote those of an earlier run; .* recordcount/,
       );
-      expect(second).toMatchObject({ exit: 0, err: told });
-      const third = await cli("ycsb", "run", ...words, "-p", `recordcount=${300 + inserts}`);
+      expect(second).toMatchObject({ exit: 0, err: overwriteNote });
+      const third = await cli("ycsb", "run", ...args, "-p", `recordcount=${300 + inserts}`);
       expect(third).toMatchObject({ exit: 0, err: expect.not.stringContaining("earlier run") });
     },
   );
@@ -60,9 +74,11 @@ describe("ycsb", () => {
       for (const letter of "abcdef") {
         const file = path.join(vectors!, "ycsb", `workload${letter}`);
         const store = ["--engine", "lsm", "--dir", path.join(dir, `lsm-${letter}`), "-P", file];
-        const more = ["-p", "recordcount=500", "-p", "operationcount=500"];
-        expect(await cli("ycsb", "load", ...store, ...more), letter).toMatchObject({ exit: 0 });
-        const { exit, out } = await cli("ycsb", "run", ...store, ...more);
+        const extraArgs = ["-p", "recordcount=500", "-p", "operationcount=500"];
+        expect(await cli("ycsb", "load", ...store, ...extraArgs), letter).toMatchObject({
+          exit: 0,
+        });
+        const { exit, out } = await cli("ycsb", "run", ...store, ...extraArgs);
         expect(exit, letter).toBe(0);
         const counts = [
           ...out.matchAll(/^\[(READ|UPDATE|INSERT|SCAN|READ-MODIFY-WRITE)\], Return=OK, (\d+)$/gm),
@@ -97,8 +113,16 @@ describe("ycsb", () => {
   test("-target paces the run and yields intended latencies; -s prints status lines", async () => {
     const store = ["--engine", "null", "--preset", "workloadc", ...workload];
     const rate = ["-p", "operationcount=1500", "-target", "1000", "-threads", "3"];
-    const more = ["-s", "-l", "here", "-p", "status.interval=1", "-p", "measurement.interval=both"];
-    const { exit, out, err } = await cli("ycsb", "run", ...store, ...rate, ...more);
+    const extraArgs = [
+      "-s",
+      "-l",
+      "here",
+      "-p",
+      "status.interval=1",
+      "-p",
+      "measurement.interval=both",
+    ];
+    const { exit, out, err } = await cli("ycsb", "run", ...store, ...rate, ...extraArgs);
     expect(exit).toBe(0);
     expect(out).toContain("[READ], Operations, 1500\n");
     expect(out).toContain("[Intended-READ], Operations, 1500\n");

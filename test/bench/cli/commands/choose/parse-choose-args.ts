@@ -6,7 +6,7 @@ import { readSpec } from "../../../../../bench/cli/flags/spec-flags.ts";
 import { listQuestions, type Question } from "../../../../../bench/methods/choose/questions.ts";
 import { CHOOSE_FIELDS } from "../../../../../bench/methods/choose/spec.ts";
 
-export function askChoose(args: readonly string[], dataParent: string): Question[] {
+export function parseChooseArgs(args: readonly string[], dataParent: string): Question[] {
   const command = createChooseCommand(createProcessContext([]), () => {}).action(() => {});
   command.parse(args, { from: "user" });
   return listQuestions(readSpec(command, CHOOSE_FIELDS.all), dataParent);
