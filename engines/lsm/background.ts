@@ -45,7 +45,10 @@ export interface Background {
    * Starts the worker thread, if there is one, so that the first job does not have to wait for it.
    */
   prepare(): void;
-  /** Sets the pace of all jobs, including running ones. The initial pace is `full`. */
+  /**
+   * Sets the pace of all jobs, including running ones: `full` (the initial pace) runs them without
+   * pauses, and `spread` throttles them with pauses.
+   */
   setPace(pace: Pace): void;
   /** Stops the running jobs as soon as possible. */
   close(): Promise<void>;
@@ -134,7 +137,7 @@ interface PendingJob {
 // Runs jobs on up to two worker threads. The first thread runs all flushes, and is started before
 // the first flush is due; a compaction on that thread pauses between its steps to let a flush run.
 // The second thread is started on demand, and runs compactions, or parts of one, when the first
-// thread is busier. At `Pace.spread` only the first thread is used.
+// thread is busier. While jobs are throttled (`Pace.spread`), only the first thread is used.
 
 export class WorkerBackground implements Background {
   readonly #pace = new Int32Array(new SharedArrayBuffer(4));

@@ -117,7 +117,8 @@ export function isEntryBlock(bytes: Uint8Array): boolean {
 
 /**
  * Whether the bytes parse as entries: the entry lengths agree with the restart offsets, and no
- * shared prefix is longer than the previous key.
+ * shared prefix is longer than the previous key. An entry's `tag` is twice the length of its value,
+ * plus a flag bit (block.ts).
  */
 function hasEntryShape(bytes: Uint8Array): boolean {
   const restartCount = bytes.length < 8 ? 0 : readBlockUint32(bytes, bytes.length - 4);

@@ -7,9 +7,9 @@
 // `shared` is the length of the prefix that the key shares with the previous key. It is 0 at every
 // 16th entry, a restart point, whose offset is stored at the end of the block. `tag` is twice the
 // length of the value, plus 1 for a delete. An odd tag with a non-empty value is not a delete: the
-// value is a pointer to a large value (value-file.ts). `age` encodes the sequence number: it is 0
-// for an entry older than every snapshot, else sequence - baseSequence + 1, where `baseSequence` is
-// stored in the table.
+// value is a pointer to a large value (value-file.ts). `age` encodes the sequence number, so it is
+// larger for newer entries: it is 0 for an entry older than every snapshot, else sequence -
+// baseSequence + 1, where `baseSequence` is stored in the table.
 //
 // The format follows that of LevelDB (doc/table_format.md), except that the sequence number is
 // stored separately from the key. The bytes were verified when they were read from the file, so a
@@ -25,7 +25,7 @@ export const RESTART_INTERVAL = 16;
 
 export class BlockBuilder {
   #bytes = new Uint8Array(16 * 1024);
-  #used = 0;
+  #usedBytes = 0;
   #restarts = new Uint32Array(64);
   #restartCount = 0;
   #entryCount = 0;
@@ -51,12 +51,12 @@ export class BlockBuilder {
 
   /** The offset of the next entry. */
   get endOffset(): number {
-    return this.#used;
+    return this.#usedBytes;
   }
 
   /** The size of the block if it ended here. */
   get sizeBytes(): number {
-    return this.#used + 4 * (this.#restartCount + 1);
+    return this.#usedBytes + 4 * (this.#restartCount + 1);
   }
 
   /**
@@ -82,13 +82,13 @@ export class BlockBuilder {
       while (shared < limit && last[shared] === keyBytes[keyStart + shared]) shared++;
     }
     const bytes = this.#bytes;
-    let at = writeVarint(bytes, this.#used, shared);
+    let at = writeVarint(bytes, this.#usedBytes, shared);
     at = writeVarint(bytes, at, keyLength - shared);
     at = writeVarint(bytes, at, tag);
     at = writeVarint(bytes, at, age);
     for (let i = shared; i < keyLength; i++) bytes[at++] = keyBytes[keyStart + i]!;
     copyBytes(valueBytes, valueStart, valueLength, bytes, at);
-    this.#used = at + valueLength;
+    this.#usedBytes = at + valueLength;
     this.#entryCount++;
     this.#saveLastKey(keyBytes, keyStart, keyLength, shared);
   }
@@ -96,10 +96,10 @@ export class BlockBuilder {
   /** Returns the block, valid until the next `add`, and empties the builder. */
   finish(): Uint8Array {
     this.#reserve(4 * (this.#restartCount + 1));
-    let at = this.#used;
+    let at = this.#usedBytes;
     for (let i = 0; i < this.#restartCount; i++) at = this.#writeUint32(at, this.#restarts[i]!);
     at = this.#writeUint32(at, this.#restartCount);
-    this.#used = 0;
+    this.#usedBytes = 0;
     this.#restartCount = 0;
     this.#entryCount = 0;
     this.#lastKeyLength = 0;
@@ -122,7 +122,7 @@ export class BlockBuilder {
       larger.set(this.#restarts);
       this.#restarts = larger;
     }
-    this.#restarts[this.#restartCount++] = this.#used;
+    this.#restarts[this.#restartCount++] = this.#usedBytes;
   }
 
   #saveLastKey(keyBytes: Uint8Array, keyStart: number, keyLength: number, shared: number): void {
@@ -146,10 +146,10 @@ export class BlockBuilder {
   }
 
   #reserve(extraBytes: number): void {
-    const needed = this.#used + extraBytes;
+    const needed = this.#usedBytes + extraBytes;
     if (needed <= this.#bytes.length) return;
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    larger.set(this.#bytes.subarray(0, this.#used));
+    larger.set(this.#bytes.subarray(0, this.#usedBytes));
     this.#bytes = larger;
   }
 }
@@ -363,7 +363,7 @@ export class EntryRun {
   /** An `EntryKind` for each entry. */
   kinds = new Uint8Array(64);
   count = 0;
-  /** Whether the values are in a table block rather than in a log image. */
+  /** Whether the values are in a table block, not in the in-memory copy of a log (a log image). */
   isBlock = false;
   /**
    * The generation of the scan chunk that holds a copy of this block (0 for none), and the offset

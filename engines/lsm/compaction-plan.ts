@@ -1,7 +1,8 @@
 // Decides what to compact next, as a pure function of the tree version. The policy (policy.ts)
 // chooses tables, and this file turns its choice into a plan that does not change the result of any
-// read:
-//  1. The choice is checked against rules P1 and P2 of policy.ts.
+// read. Each table of level 0 is a sorted run ("run" below). Steps:
+//  1. The choice is checked against rules P1 and P2 of policy.ts: its tables are in one level, and
+//     those of level 0 are adjacent in age.
 //  2. Overlapping tables in all levels down to the output level are added to the merge. Chosen
 //     tables of level 1 or deeper are merged separately, unless they overlap the same tables.
 //  3. Tables that overlap nothing down to the output level are moved without being read. If a

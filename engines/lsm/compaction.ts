@@ -2,7 +2,8 @@
 // several tables.
 //
 // Steps of a flush:
-//  1. Sort the records of the log image by key, with the newest record of each key first.
+//  1. Sort the records of the log image (the memtable's in-memory copy of its log) by key, with the
+//     newest record of each key first.
 //  2. Keep the newest record of each key, and older records that a snapshot sees. Deletes are kept,
 //     since older tables may hold the key.
 //

@@ -3,14 +3,14 @@
 // Invariants:
 //  I1. At most one flush and one compaction run at a time, and memtables are flushed oldest first.
 //      Several parts of a compaction may run concurrently. As an exception, while a compaction
-//      merges level 0 into a large level, a second compaction may merge the runs that were flushed
-//      since.
+//      merges level 0 into a large level, a second compaction may merge the sorted runs (level 0
+//      tables) that were flushed since.
 //  I2. The inputs of a job are pinned until its result is installed or discarded.
 //  I3. A failed job is retried with the next flush, or when a write waits for it, but never
 //      automatically, so that a full disk does not cause a retry loop.
 //  I4. The output of a job is removed only if it was not installed.
 //  I5. Between two flushes there are at most `MERGES_PER_TABLE` compactions per table, so that a
-//      policy that violates rule P3 (policy.ts) does not wear out the disk.
+//      policy that never stops returning plans (rule P3 in policy.ts) does not wear out the disk.
 
 import assert from "node:assert";
 import type { EngineEvent, EngineOptions } from "../engine.ts";
@@ -90,8 +90,8 @@ export class Compactor {
   bytesWritten = { table: 0, compaction: 0 };
   bytesRead = 0;
 
-  constructor(parts: CompactorDeps) {
-    this.#deps = parts;
+  constructor(deps: CompactorDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -156,7 +156,8 @@ export class Compactor {
     try {
       const plan = planCompaction(tree.version, settings);
       const count = tree.version.levels[0]!.length;
-      // Otherwise writes would wait for a compaction that never comes.
+      // `policy.runs` is the policy's own limit on the tables in level 0 (rule P4 in policy.ts).
+      // Above it, writes could wait for a compaction that never comes.
       if (plan === undefined && count > settings.policy.runs) {
         throw createPolicyError(
           settings.policy,
@@ -477,7 +478,8 @@ export class Compactor {
 }
 
 /**
- * Returns the options for a new table.
+ * Returns the options for a new table. With the setting `filterBitsByRun`, the filter's bits per
+ * key depend on the size of the table's sorted run.
  *
  * @param runs returns the key count of each sorted run of the store, with the new run first
  */

@@ -1,6 +1,7 @@
 // Iterates in key order over the entries of one part of the store: a memtable, a table, or a level
 // of tables. Scans and compactions merge several such sources. A source works on one batch of
-// entries (an EntryRun) at a time, which its feeder fills.
+// entries (an EntryRun) at a time, which its feeder fills. "Run" in this file means such a batch,
+// not a sorted run of the tree.
 //
 // Invariants:
 //  I1. If keys were added to a memtable or rolled back since the last run was filled, the source

@@ -57,6 +57,7 @@ export class FirstRecordFinder {
   /** Returns a cursor with the result, or undefined if the scan needs a regular cursor. */
   scan(options: ScanOptions): Cursor | undefined {
     const { version, sequence } = this.#tree;
+    // The fast path only scans forwards, and requires tables with a single version of each key.
     if (options.reverse === true || sequence < version.singleVersionSequence) return undefined;
     this.#bound = options.gt ?? options.gte ?? EMPTY;
     this.#isExclusive = options.gt !== undefined;
@@ -159,7 +160,7 @@ export class FirstRecordFinder {
         if (this.#isExclusive && i === length && i === key.length) continue;
       }
       if (this.#keepIfSmallestWithPrefix(bytes, shared, suffixAt, unshared)) {
-        this.#isValue = tag % 2 === 0;
+        this.#isValue = tag % 2 === 0; // An odd tag marks a delete or a value pointer.
         this.#values = bytes;
         this.#valueStart = suffixAt + unshared;
         this.#valueLength = valueLength;

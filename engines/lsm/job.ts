@@ -17,7 +17,10 @@ interface CommonJob {
 export interface FlushJob extends CommonJob {
   readonly kind: "flush";
   readonly tableId: number;
-  /** The memory of the log image (`LogImage`), and the offset at which its last record ends. */
+  /**
+   * The memtable's in-memory copy of its log (`LogImage`), and the offset at which its last record
+   * ends.
+   */
   readonly memory: ArrayBufferLike;
   readonly endOffset: number;
 }
@@ -54,7 +57,7 @@ export interface CompactionJob extends CommonJob {
   readonly garbageValueFiles: readonly number[];
 }
 
-/** Unpacks a table into memory (table-image.ts). */
+/** Decompresses an entire table into an in-memory copy, its image (table-image.ts). */
 export interface UnpackJob {
   readonly kind: "unpack";
   readonly dir: string;
@@ -87,6 +90,7 @@ export type JobSteps = Generator<number | File, JobResult>;
 export const Pace = { full: 0, spread: 1 } as const;
 export type Pace = (typeof Pace)[keyof typeof Pace];
 
+/** A job for the worker thread. Its reports (`JobReport`) carry the same `number`. */
 export interface JobRequest {
   readonly number: number;
   readonly job: Job;

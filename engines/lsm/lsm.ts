@@ -3,7 +3,7 @@
 // Write path (`put`, `delete`, `batch`):
 //   1. check      limits, and that the engine is open
 //   2. admit      the write stalls if background work lags or no memtable has free space
-//   3. append     the record goes into the log's image (log-writer.ts)
+//   3. append     the record goes into the log's in-memory image (log-writer.ts)
 //   4. index      the key's memtable slot points to the record       -> visible
 //   5. commit     to the kernel and device, as durability requires   -> acknowledged
 // If step 5 fails, step 4 is undone and the log is truncated, so a failed write leaves no trace.
@@ -136,6 +136,7 @@ class Lsm implements Engine {
   readonly #counters: LsmCounters = { userBytesWritten: 0, userBytesRead: 0, scanBytesRead: 0 };
   readonly #firstRecordFinder: FirstRecordFinder;
   readonly #hashes = new Uint32Array(PREFETCH_KEYS_MAX);
+  /** Serves the other threads that use this engine; created by the first `share`. */
   #owned: OwnedEngine | undefined;
   #closing: Promise<void> | undefined;
   #closed = false;
@@ -179,6 +180,7 @@ class Lsm implements Engine {
     this.#compactor.schedule();
   }
 
+  /** Whether `get` sees all unacknowledged writes; false while stalled writes are queued. */
   get showsWrites(): boolean {
     return this.#pressure.isFree || !this.#pressure.hasWaiting;
   }
@@ -255,13 +257,15 @@ class Lsm implements Engine {
     this.#assertOpen();
     if (this.#owned === undefined) {
       const tree = this.#tree;
+      // The callbacks send the state to a new thread, redistribute the cache when the number of
+      // threads changes, and load a frequently read table into memory.
       const describe = tree.sendState.bind(tree);
       const onThreads = tree.divideCache.bind(tree);
       const onHot = tree.requestImage.bind(tree);
-      const parts = { describe, onThreads, onHot, writeEach: this.#writeEach };
-      this.#owned = new OwnedEngine(this, this.#options, parts);
+      const callbacks = { describe, onThreads, onHot, writeEach: this.#writeEach };
+      this.#owned = new OwnedEngine(this, this.#options, callbacks);
       tree.share(this.#owned);
-      tree.writer.others = this.#owned;
+      tree.writer.others = this.#owned; // Represents the writers in other threads.
     }
     return this.#owned.handle;
   }
@@ -344,7 +348,7 @@ class Lsm implements Engine {
     } finally {
       this.#tree.close(writer.failure === undefined);
       this.#lock.release();
-      await this.#tree.files.freed;
+      await this.#tree.files.freed; // Waits until all removed files are closed.
     }
   }
 

@@ -57,6 +57,7 @@ export class Memtable {
   #slots: Uint32Array = new Uint32Array(2 * SLOTS_MIN);
   #mask = 2 * SLOTS_MIN - 1;
   #slotCount = 0;
+  /** Maps the offset of a record to that of the record that it superseded (I2). */
   #older = new IdTable();
   #undo = new Uint32Array(2 * 64);
   #undoCount = 0;
@@ -364,7 +365,10 @@ export class LogImage implements KeySource {
     this.prefetchSink = fetched;
   }
 
-  /** Returns whether the record is a put or a delete, and not a sync mark. */
+  /**
+   * Returns whether the record is a put or a delete, and not a sync mark (the log's record of a
+   * completed sync).
+   */
   isRecord(offset: number): boolean {
     return kindAt(this.buffer, offset) !== RecordKind.syncMark;
   }

@@ -1,4 +1,5 @@
-// The settings that `choose --try` compares with the defaults.
+// The tuning profiles of the lsm engine: named groups of settings, which the command `ringbench
+// choose --try` benchmarks against the defaults.
 
 import type { EngineProfile } from "../engine.ts";
 import { createMemtableProfiles } from "../memtable-profiles.ts";

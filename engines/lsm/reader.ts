@@ -1,7 +1,8 @@
 // Reads a tree from a thread other than the one that opened the store (the owner). Memtables live
 // in shared memory. Each reader opens the table files itself, but blocks come from a shared cache,
 // or from a shared image that holds all decompressed blocks of a table. The owner sends an update
-// whenever any of these change.
+// whenever any of these change; the base class, FollowingReader, receives these updates and retries
+// reads that raced with a change.
 //
 // The owner never reuses the memory of a memtable that this thread may still read.
 

@@ -183,7 +183,7 @@ class Recovery {
         from: LOG_HEADER_BYTES,
         durability,
         isLast,
-        provenBytes: sizeBytes ?? 0,
+        provenBytes: sizeBytes ?? 0, // The length that is known to have been intact.
         bootId: getBootId(this.#options.fileSystem),
       },
       (buffer, at, offset, length) => {

@@ -3,7 +3,8 @@
 // Values are copied, because the caller may modify them. When a scan takes many records from a
 // block, the entire block is copied, which costs about as much as copying a few of its values.
 //
-// A record is added either in two steps (`setCurrentKey`, then `push`) or in one (`pushEntry`).
+// A "run" (EntryRun) is a batch of decoded entries from one block or memtable. A record is added
+// either in two steps (`setCurrentKey`, then `push`) or in one (`pushEntry`).
 //
 // Invariants:
 //  I1. The current key, if any, is either the key of the last record or the last item in the
@@ -36,7 +37,7 @@ export class ScanRecords implements ScanChunk {
   #bytes = new Uint8Array(256);
   /** Caches `#bytes.buffer`, because that getter is slower than creating a view. */
   #memory = this.#bytes.buffer;
-  #used = 0;
+  #usedBytes = 0;
   /** Four 32-bit words per record: key offset, key length, value offset and value length. */
   #offsets = new Uint32Array(INITIAL_RECORD_CAPACITY * WORDS_PER_RECORD);
   #currentStart = 0;
@@ -56,7 +57,7 @@ export class ScanRecords implements ScanChunk {
 
   /** Removes all records, and restores the last key, whose bytes the caller may have modified. */
   clear(): void {
-    this.#used = 0;
+    this.#usedBytes = 0;
     if (this.lastKey !== undefined) this.#copy(this.lastKey, 0, this.lastKey.length);
     this.#currentStart = 0;
     this.count = 0;
@@ -75,8 +76,8 @@ export class ScanRecords implements ScanChunk {
 
   setCurrentKey(keys: Uint8Array, start: number, length: number): void {
     // Reuse the space of a current key that has no record (I1).
-    const isLast = this.#used === this.#currentStart + this.#currentLength;
-    if (isLast && !this.#hasRecord) this.#used = this.#currentStart;
+    const isLast = this.#usedBytes === this.#currentStart + this.#currentLength;
+    if (isLast && !this.#hasRecord) this.#usedBytes = this.#currentStart;
     this.#currentStart = this.#copy(keys, start, length);
     this.#currentLength = length;
   }
@@ -178,7 +179,7 @@ export class ScanRecords implements ScanChunk {
     this.byteLength -= this.#currentLength + this.#offsets[base + 3]!;
     const keyEnd = this.#currentStart + this.#currentLength;
     // Unless the value is part of a copied block, it directly follows the key.
-    if (this.#offsets[base + 2] === keyEnd) this.#used = keyEnd;
+    if (this.#offsets[base + 2] === keyEnd) this.#usedBytes = keyEnd;
   }
 
   key(i: number): Uint8Array {
@@ -219,9 +220,9 @@ export class ScanRecords implements ScanChunk {
 
   /** Appends bytes to the buffer, and returns their offset. */
   #copy(from: Uint8Array, start: number, length: number): number {
-    const at = this.#used;
+    const at = this.#usedBytes;
     if (at + length > this.#bytes.length) this.#growBytes(at + length);
-    this.#used = at + length;
+    this.#usedBytes = at + length;
     copyBytes(from, start, length, this.#bytes, at);
     return at;
   }
@@ -230,7 +231,7 @@ export class ScanRecords implements ScanChunk {
     const size = Math.max(needed, this.#bytes.length * GROWTH, GROWN_BYTES_MIN);
     // Records only expose bytes that have been written, so the buffer need not be zeroed.
     const larger = new Uint8Array(Buffer.allocUnsafeSlow(size).buffer);
-    larger.set(this.#bytes.subarray(0, this.#used));
+    larger.set(this.#bytes.subarray(0, this.#usedBytes));
     this.#bytes = larger;
     this.#memory = larger.buffer;
   }

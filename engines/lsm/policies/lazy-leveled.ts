@@ -22,6 +22,7 @@ export function computeRunMergeThresholdBytes(levelBytes: number, sizeRatio: num
 
 export const lazyLeveled: CompactionPolicy = {
   name: "lazy-leveled",
+  // The maximum number of sorted runs in level 0 when no compaction is due.
   runs: tiered.runs,
   plan: (tree) => {
     const { levels, level0Trigger, sizeRatio } = tree;

@@ -23,7 +23,8 @@ const LEVEL0_EXTRA_TABLES = 4;
 
 export const leveled: CompactionPolicy = {
   name: "leveled",
-  // One less than the highest `level0Trigger`.
+  // The maximum number of tables (sorted runs) in level 0 when no compaction is due: one less than
+  // the highest allowed `level0Trigger`.
   runs: 11,
   plan: (tree) => {
     const { levels, level0Trigger } = tree;

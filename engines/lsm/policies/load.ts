@@ -10,6 +10,7 @@ import { tiered } from "./tiered.ts";
 
 export const DEFAULT_POLICY = leveled;
 const BUILT_IN_POLICIES = [leveled, tiered, lazyLeveled];
+/** The upper limit for a policy's `runs`: the most sorted runs that it may leave in level 0. */
 const RUNS_MAX = 20;
 
 const known = new Map(BUILT_IN_POLICIES.map((policy) => [policy.name, policy]));

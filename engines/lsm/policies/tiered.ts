@@ -23,7 +23,7 @@ const RUNS_MAX = 15;
 export const tiered: CompactionPolicy = {
   name: "tiered",
   runs: RUNS_MAX,
-  onlyRuns: true,
+  onlyRuns: true, // All tables stay in level 0.
   plan: ({ levels, level0Trigger }) => {
     const runs = levels[0]!;
     let similar = findSimilarRuns(runs, level0Trigger, TIER_RATIO);

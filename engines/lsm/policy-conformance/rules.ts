@@ -1,6 +1,8 @@
 // The rules that a compaction policy is tested against, under the names used in reports. P1 to P4
 // are defined at the top of engines/lsm/policy.ts. The other rules are documented at the policy
-// member or setting of the same name, except `keys`, which a store guarantees under any policy.
+// member or setting of the same name, except `keys`, which a store guarantees under any policy. A
+// policy declares `runs`, the most sorted runs (tables) that it leaves in level 0, and `onlyRuns`,
+// that all its tables stay in level 0.
 
 import { ConformanceFailure } from "../../conformance/expect.ts";
 import type { Outcome } from "../../conformance/suite.ts";
@@ -36,7 +38,10 @@ export class PolicyRuleViolation extends ConformanceFailure {
 /** The outcome of each rule. A rule without an entry has passed. */
 export type Findings = ReadonlyMap<PolicyRule, Outcome>;
 
-/** Describes a violation of `spacePercentMax`. `usedFraction` is the result of `spareShare`. */
+/**
+ * Describes a violation of `spacePercentMax`. `usedFraction` is the size of the unmerged data
+ * divided by the space allowed for it.
+ */
 export function describeSpaceViolation(usedFraction: number): string {
   const percent = Math.round(100 * usedFraction);
   return `unmerged data uses ${percent} % of the space allowed for it, but no compaction is due`;

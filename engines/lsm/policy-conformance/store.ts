@@ -1,6 +1,9 @@
 // Runs a real store with the policy on an in-memory disk. The disk repeatedly loses power in the
 // middle of an operation, and the store is reopened. At `sync` durability, every acknowledged write
-// must survive.
+// must survive. The rules checked here (rules.ts) are `keys` (no write is lost), `plan` (the policy
+// does not throw), P1 to P3 (its plans are valid, and come to an end), P4 (an idle store has at
+// most `policy.runs` tables in level 0), and `spacePercentMax` (unmerged data stays within its
+// space limit).
 
 import { CaseRandom, encodeText, makePattern } from "../../conformance/bytes.ts";
 import { formatBytesPreview, sameBytes } from "../../conformance/expect.ts";

@@ -1,6 +1,8 @@
 // The conformance cases for compaction policies. Each case reports on one rule (see rules.ts), but
 // the work runs only once per topic: "trees" grows thousands of model trees (trees.ts), and "store"
-// takes a real store through crash cycles (store.ts). Users select cases by name.
+// takes a real store through crash cycles (store.ts). Users select cases by name. A policy declares
+// `runs`, the most sorted runs (tables) that it leaves in level 0, and `onlyRuns`, that all its
+// tables stay in level 0.
 
 import type { Outcome } from "../../conformance/suite.ts";
 import type { CompactionPolicy } from "../policy.ts";

@@ -1,5 +1,8 @@
 // Grows thousands of model trees (key-tree.ts) by executing the plans of a policy, and records the
-// first violation of each rule (rules.ts). A tree is abandoned at its first violation.
+// first violation of each rule (rules.ts). A tree is abandoned at its first violation. P1 and P2
+// require a plan to select tables of one level, adjacent in age in level 0; P3 that compaction
+// terminates; P4 that an idle tree has at most `policy.runs` tables in level 0; and `keys` that
+// reads stay correct.
 //
 // Each tree has its own write pattern, sizes, settings and flush rate: a memtable is flushed
 // whenever no compaction is due, and sometimes during a compaction. Every third tree starts in a
@@ -239,7 +242,7 @@ function createRandomPolicy(random: CaseRandom): CompactionPolicy {
     const end = level === 0 && toLevel > 0 ? tables.length : first + 1 + random.below(4);
     return { tables: tables.slice(first, end), toLevel };
   };
-  return { name: "wanderer", runs: 20, plan };
+  return { name: "random", runs: 20, plan };
 }
 
 function unwrapCause(error: unknown): unknown {
