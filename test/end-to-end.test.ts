@@ -39,7 +39,7 @@ test("start measures YCSB workloads A to F, then every combination of R and W", 
   expect(quorums.join(" ")).toBe("11 12 13 21 22 23 31 32 33");
 });
 
-test("run measures each cell of an experiment file", () => {
+test("run measures each engine and repetition of an experiment file", () => {
   const dir = newDir();
   const experiment = [
     "engine: [lsm, hashlog]",
@@ -79,13 +79,15 @@ test("choose recommends the engine that meets the requirement", () => {
     dir,
     `choose --engines hashlog ${traffic} --need memory<4GB --out out --json`,
   );
+  // The JSON output has the recommended engines (`answer`), and the trials per engine (`starts`).
   const choice = choiceSchema.parse(JSON.parse(out));
   expect(choice.answer.engines).toEqual(["hashlog"]);
   expect(readRows(dir).filter(({ engine }) => engine === "hashlog")).toHaveLength(choice.starts);
 });
 
-test("quorum finds stale reads only where R + W <= N, and advises against them", () => {
+test("quorum finds stale reads only where R + W <= N, and recommends a safe R and W", () => {
   const dir = newDir();
+  // lnkd-disk is a message latency model (docs/pbs.md).
   const cluster = "--n 2 --operations 600 --latency lnkd-disk";
   const out = ringbench(dir, `quorum ${cluster} --staleness 0 --survive nodes=0 --out out --json`);
   expect(JSON.parse(out).advice).toEqual({ r: 2, w: 1 });

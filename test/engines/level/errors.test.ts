@@ -23,7 +23,7 @@ describe.each(LEVEL_ENGINES)("errors of a database on %s", (engine) => {
       await broken.open();
       await broken.get("key");
     });
-    // Closing may hit the corruption again, but still releases the folder.
+    // Closing may hit the corruption again, but still releases the folder's lock.
     await broken.close().catch(() => broken.close());
     // An engine that reads all its data at startup already fails to open.
     const cause = error.code === "LEVEL_DATABASE_NOT_OPEN" ? (error.cause as Error) : error;

@@ -18,7 +18,10 @@ const ASSERTIONS = 5168;
 /** The cache is small because half of the thousand databases stay open until the end. */
 const cacheBytes = 256 * 1024;
 
-/** The file location and the durability. At `group`, unlike `os`, writes return a promise. */
+/**
+ * Where the files are stored, and the durability level. At `group` (group commit), unlike at `os`
+ * (no sync), the engine's writes return a promise.
+ */
 const CASES = [
   ["memory", "os"],
   ["memory", "group"],

@@ -18,19 +18,22 @@ describe.each(LEVEL_ENGINES)("a database on %s", (engine) => {
       "put in a sublevel": (db, sync) => db.sublevel("x").put("a", "1", { sync } as object),
     };
 
-  it.each(Object.entries(syncCalls))("syncs a %s with sync: true at any level", async (_, call) => {
-    for (const durability of ["memory", "os"] as const) {
-      await withLevel(engine, { durability }, async (db) => {
-        await db.put("a", "0");
-        const before = db.engine.stats().syncs!;
-        await call(db, false);
-        expect(db.engine.stats().syncs, `${durability} without sync`).toBe(before);
-        await db.put("a", "0");
-        await call(db, true);
-        expect(db.engine.stats().syncs, `${durability} with sync`).toBeGreaterThan(before);
-      });
-    }
-  });
+  it.each(Object.entries(syncCalls))(
+    "a %s with sync: true syncs at any durability",
+    async (_, call) => {
+      for (const durability of ["memory", "os"] as const) {
+        await withLevel(engine, { durability }, async (db) => {
+          await db.put("a", "0");
+          const before = db.engine.stats().syncs!;
+          await call(db, false);
+          expect(db.engine.stats().syncs, `${durability} without sync`).toBe(before);
+          await db.put("a", "0");
+          await call(db, true);
+          expect(db.engine.stats().syncs, `${durability} with sync`).toBeGreaterThan(before);
+        });
+      }
+    },
+  );
 
   it("adds no extra sync for sync: true at durability sync", async () => {
     await withLevel(engine, { durability: "sync" }, async (db) => {

@@ -9,6 +9,7 @@ import { BackPressure } from "../../../engines/lsm/back-pressure.ts";
 import { completeOptions } from "../../../engines/options.ts";
 import { bytes, text } from "../support/stores.ts";
 
+// `spareUsage` is the fraction of the store's allowed extra disk space that unmerged data uses.
 const IDLE = { level0Tables: 0, spareUsage: 0, isCompacting: false };
 const SLOW = { level0Tables: 12, spareUsage: 0, isCompacting: true };
 const STOP = { level0Tables: 24, spareUsage: 0, isCompacting: true };

@@ -48,7 +48,7 @@ describe("the worker thread of lsm", () => {
     });
   });
 
-  it("removes files while they are open, so that another thread frees their blocks", async () => {
+  it("unlinks files while they are open, so that an async close frees their blocks", async () => {
     const [open, removedWhileOpen] = [new Set<File>(), new Set<string>()];
     const { openSync, removeSync } = nodeFileSystem;
     vi.spyOn(nodeFileSystem, "openSync").mockImplementation((name, mode) => {

@@ -25,7 +25,10 @@ const RESTART_INTERVAL = 16;
 /** The base sequence number of the block, chosen to need more than 32 bits. */
 const BASE_SEQUENCE = 2 ** 33 + 17;
 
-/** Returns the entry's age as a block stores it: its sequence relative to the base, or 0. */
+/**
+ * Returns the entry's `age` field, which is how a block stores a sequence number: relative to the
+ * base, starting at 1, so that a newer entry has a higher `age`. Sequence number 0 is stored as 0.
+ */
 function computeAge({ sequence }: Entry): number {
   return sequence === 0 ? 0 : sequence - BASE_SEQUENCE + 1;
 }

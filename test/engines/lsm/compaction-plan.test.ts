@@ -1,7 +1,8 @@
 // Checks that no compaction plan can change the result of a read, and that following the plans ends
 // in the shape that the policy promises. The tables are fakes with only metadata and keys, and are
-// merged by brute force. Every plan is checked against the definition of which tables may hold
-// older data.
+// merged by brute force. A plan has input tables (`groups`, newest first), and lists the other
+// tables that may hold older versions of their keys (`older`); that list is checked by brute force
+// too. A large plan is split into `parts`, which run as separate jobs. A "run" is a sorted run.
 
 import assert from "node:assert/strict";
 import { describe, expect, it } from "vitest";
@@ -176,6 +177,7 @@ class FakeStore {
     const found = inputs.flatMap((table) => this.#keys.get(table)!).filter(isInRange);
     const keys = [...new Set(found)].sort();
     const newest = Math.max(...inputs.map(({ metadata }) => metadata.maxSequence));
+    // `splits` means that the output is split into several tables.
     const size = plan.splits ? TABLE_KEYS : keys.length;
     // Tombstones are kept if older data exists outside the merge.
     const hasOlder = plan.older.some((list) => list.length > 0);
@@ -194,7 +196,7 @@ class FakeStore {
   /**
    * Gives a random table tombstones that reads have skipped often enough to trigger a compaction.
    */
-  skipDeletes(pick: (below: number) => number): void {
+  addSkippedTombstones(pick: (below: number) => number): void {
     const tables = this.version.tables();
     const table = tables[pick(tables.length)];
     if (table === undefined) return;
@@ -246,14 +248,18 @@ describe("compaction plans", () => {
           const keys = drawKeys(random, [10, 300, 900][random(3)]!);
           for (const key of keys) written.add(key);
           store.flush(keys);
-          if (random(4) === 0) store.skipDeletes(random);
+          if (random(4) === 0) store.addSkippedTombstones(random);
           if (random(3) > 0) store.settle(`seed ${seed}, flush ${flush}`);
         }
         store.settle(`seed ${seed}, at the end`);
         expect(store.keys(), `seed ${seed}`).toEqual(written);
         const { version } = store;
+        // A policy with `onlyRuns` keeps all tables in level 0.
         const { name, onlyRuns = false, runs } = settings.policy;
-        expect(version.levels[0]!.length, "the policy's run limit").toBeLessThanOrEqual(runs);
+        expect(
+          version.levels[0]!.length,
+          "the policy's limit on sorted runs in level 0",
+        ).toBeLessThanOrEqual(runs);
         if (name === "leveled") {
           expect(version.levels[0]!.length).toBeLessThan(settings.level0Trigger);
           for (let level = 1; level < LEVELS_MAX - 1; level++) {

@@ -1,6 +1,8 @@
 // Checks that flushes and compactions keep exactly the entries that a reader may still see, and
 // drop a tombstone only where no older data can exist. The jobs run to completion on random
-// entries, and are compared with a brute-force definition (entries.ts).
+// entries, and are compared with a brute-force definition (entries.ts). A job's `groups` are its
+// inputs, newest first, and `older` has the key ranges of the other tables that may hold older
+// data.
 
 import { describe, expect, it, vi } from "vitest";
 import { runJob } from "../../../engines/lsm/compaction.ts";

@@ -31,7 +31,7 @@ class FailingReadFileSystem extends MemoryFileSystem {
           return (...args: Parameters<File["readSync"]>) => {
             this.reads++;
             if (--this.failAt === 0)
-              throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
+              throw Object.assign(new Error("EIO: injected fault"), { code: "EIO" });
             return target.readSync(...args);
           };
         }
@@ -125,7 +125,7 @@ describe("a corrupted block in lsm", () => {
     await reopened.close();
   });
 
-  it("does not stop writes until level 0 is full, and is then their error", async () => {
+  it("lets writes succeed until level 0 is full, then fails them as corruption", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openFilledStore(fileSystem);
     const { file, offset } = locateValue(fileSystem, 150);

@@ -11,7 +11,7 @@ import { STORE_DIR } from "../support/tiny-store.ts";
 
 export interface Entry {
   readonly key: Uint8Array;
-  /** 0 means older than every snapshot. */
+  /** The sequence number; 0 means that the entry is older than every snapshot. */
   readonly sequence: number;
   readonly isDelete: boolean;
   readonly value: Uint8Array;

@@ -1,6 +1,7 @@
 // Checks that failed background work loses no acknowledged write, reports its error, leaves no
 // stray files, and resumes when the cause is gone. A run that fills several levels is repeated,
-// with an error at a different mutating file system call each time.
+// with an error at a different mutating file system call each time. A compaction may be split by
+// key range into parts, which are merged concurrently.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, Engine, EngineOptions } from "../../../engines/engine.ts";
@@ -37,7 +38,7 @@ class FullForTablesFileSystem extends MemoryFileSystem {
 
   override openSync(filePath: string, mode: OpenMode): File {
     if (this.isFull && mode === "create" && filePath.endsWith(".sst")) {
-      throw Object.assign(new Error("ENOSPC: planted"), { code: "ENOSPC" });
+      throw Object.assign(new Error("ENOSPC: injected fault"), { code: "ENOSPC" });
     }
     return super.openSync(filePath, mode);
   }
@@ -54,7 +55,7 @@ class DoubleFaultFileSystem extends MemoryFileSystem {
     const isTable = mode === "create" && filePath.endsWith(".sst");
     if (isTable && this.nextFault === "table" && this.tablesSpared-- === 0) {
       this.nextFault = "manifest";
-      throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
+      throw Object.assign(new Error("EIO: injected fault"), { code: "EIO" });
     }
     return super.openSync(filePath, mode);
   }
@@ -68,7 +69,7 @@ class DoubleFaultFileSystem extends MemoryFileSystem {
   override syncDirSync(dir: string): void {
     if (this.nextFault === "folder") {
       this.nextFault = "none";
-      throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
+      throw Object.assign(new Error("EIO: injected fault"), { code: "EIO" });
     }
     super.syncDirSync(dir);
   }
@@ -136,6 +137,7 @@ describe("lsm when two parts of a compaction fail", () => {
 });
 
 describe("lsm when one file system call fails", () => {
+  // The last column shifts the sample of failing calls, so that rows can try different calls.
   it.each<[string, EngineOptions["settings"], number]>([
     ["ENOSPC", {}, 2],
     ["EIO", {}, 2],
@@ -192,6 +194,7 @@ describe("lsm when one file system call fails", () => {
     },
   );
 
+  // Write grouping: `one` writes each put separately, and `tick` combines the puts of one tick.
   it.each<[Durability, "one" | "tick"]>([
     ["os", "one"],
     ["os", "tick"],

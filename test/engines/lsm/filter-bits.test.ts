@@ -1,5 +1,5 @@
-// Allocating filter bits per run uses the same memory as a uniform allocation, and gives fewer
-// false positives.
+// Allocating filter bits per sorted run, as in Monkey (Dayan et al., SIGMOD 2017), uses the same
+// memory as a uniform allocation, and gives fewer false positives.
 
 import { describe, expect, it, test } from "vitest";
 import { computeRunFilterBits } from "../../../engines/lsm/filter-bits.ts";

@@ -1,5 +1,6 @@
-// A fuse filter has no false negatives, and a false-positive rate of 1 in 2^width. A folder with
-// fuse filters gets a format version that older releases reject.
+// A binary fuse filter with fingerprints of `width` bits has no false negatives, and a
+// false-positive rate of 1 in 2^width. A folder with fuse filters gets a format version that older
+// releases reject.
 
 import { describe, expect, it, test } from "vitest";
 import { openFilter } from "../../../engines/lsm/filter.ts";

@@ -18,7 +18,9 @@ const KEYS = 90;
 const SEPARATE_VALUES = { largeValueBytes: 1000 };
 
 interface Progress {
+  /** The contents after each write; index 0 is the empty store. */
   readonly states: ReadonlyMap<string, string>[];
+  /** The index in `states` of the last acknowledged write. */
   acknowledged: number;
 }
 

@@ -153,7 +153,7 @@ describe("a memtable", () => {
     }
   });
 
-  it("does not return another key's record where an overwrite was rolled back", () => {
+  it("returns no other key's record at the offset of a rolled-back overwrite", () => {
     const subject = new TestMemtable();
     subject.write(bytes("k1"), bytes("one"));
     subject.commit();

@@ -40,7 +40,7 @@ const INLINE_SETTINGS: readonly Settings[] = [
 
 describe("lsm compared with a sorted map", () => {
   it.each(INLINE_SETTINGS.slice(NIGHTLY ? 0 : 3))(
-    "matches with inline work: %o",
+    "matches with background work on the main thread: %o",
     async (settings) => {
       let deepest = 0;
       let moves = 0;

@@ -1,6 +1,18 @@
 // Goal: the conformance cases for compaction policies detect each kind of bug, and report the rule
-// that it violates. Rules P1 to P4 are defined in engines/lsm/policy.ts. Method: policies with one
-// planted bug each, and plans and disks that violate the guarantees of a store.
+// that it violates. Method: policies with one deliberate bug each, and plans and disks that violate
+// the guarantees of a store. `growTrees` runs a policy on simulated LSM trees.
+//
+// The rules (engines/lsm/policy.ts and policy-conformance/suite.ts):
+//  - P1: a plan selects distinct tables of one level.
+//  - P2: merged level 0 tables are adjacent in age, and leave no older overlapping table above
+//    them.
+//  - P3: compaction terminates when writes stop.
+//  - P4: level 0 has at most `runs` tables when no compaction is due.
+//  - plan: the policy's `plan` function does not throw.
+//  - keys: no key is lost, stale or resurrected.
+//  - onlyRuns: a policy that sets `onlyRuns` writes to level 0 only.
+//  - debtBytes: the policy's estimate of pending compaction work is not negative.
+//  - spacePercentMax: unmerged data stays within the space limit.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -43,7 +55,9 @@ function getViolations(findings: Findings): Record<string, string> {
   return Object.fromEntries(failures);
 }
 
-describe("a planted bug is reported under the rule that it violates", () => {
+describe("a deliberate bug is reported under the rule that it violates", () => {
+  // Each row has the rule, a fragment of the expected message, and the bug. `JSON.parse` is used to
+  // throw an error that contains the fragment.
   it.each<[PolicyRule, string, Partial<CompactionPolicy>]>([
     ["plan", "no idea", { plan: () => JSON.parse("no idea") }],
     [
@@ -147,7 +161,7 @@ describe("a correct policy", () => {
   });
 
   it.each(["leveled", "tiered", "lazy-leveled"])(
-    "built in as %s violates no rule on model trees",
+    "violates no rule on simulated trees: built-in %s",
     (name) => {
       expect(growTrees(findLoadedPolicy(name)!, SEED)).toEqual(new Map());
     },

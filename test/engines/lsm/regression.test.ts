@@ -38,7 +38,7 @@ describe("lsm does not", () => {
     await engine.close();
   });
 
-  it("split the versions of a key across tables, however many snapshots keep", async () => {
+  it("split a key's versions across tables, even if snapshots keep many of them", async () => {
     const fileSystem = new MemoryFileSystem();
     const engine = await openTiny(fileSystem);
     const snapshots = Array.from({ length: 40 }, () => {

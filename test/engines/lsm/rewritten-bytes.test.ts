@@ -18,6 +18,7 @@ const MEMTABLES = { tiered: 4000, leveled: 2000 };
 const MEMTABLE_KEYS = 10;
 const TABLE_KEYS = 40;
 const LEVEL_BASE_KEYS = 80;
+/** Values of `level0Trigger`: the number of sorted runs at which a merge becomes due. */
 const TRIGGERS = [2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12];
 
 /**
@@ -56,7 +57,8 @@ class ModelStore {
       const debtBytes = estimateCompactionDebtBytes(this.version, this.#settings);
       if (debtBytes > 0 !== (plan !== undefined)) {
         expect.fail(
-          `${what}: the debt is ${debtBytes} bytes, but there is ${plan ? "a" : "no"} plan`,
+          `${what}: the compaction debt is ${debtBytes} bytes, but there is ` +
+            `${plan ? "a" : "no"} plan`,
         );
       }
       if (plan === undefined) return;

@@ -4,7 +4,9 @@
 import type { EngineEvent } from "../../../engines/engine.ts";
 
 export class RunTally {
+  /** The deepest level that has held a table. */
   deepest = 0;
+  /** The number of tables that were moved to a deeper level without being rewritten. */
   moves = 0;
   merges = 0;
   flushes = 0;

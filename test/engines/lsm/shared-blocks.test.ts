@@ -40,6 +40,8 @@ test("a frame whose writer exited mid-write is skipped, and other frames stay re
   const blocks = SharedBlocks.ofSize(8 * 200, BLOCK_BYTES)!;
   blocks.add(1, 1, createBlock(1, 1));
   blocks.add(1, 2, createBlock(1, 2));
+  // Each frame (cache slot) has a header of five integers in `heads`: a version, then the table and
+  // block numbers, and two more. An odd version marks a write in progress.
   const { heads } = blocks.memory;
   const head = heads.findIndex((word, i) => i % 5 === 2 && word === 1) - 2;
   heads[head]!++;

@@ -1,5 +1,6 @@
 // Goal: shared memory that a thread has released is freed, although V8 does not count it when
-// deciding to collect garbage.
+// deciding to collect garbage. `releaseShared` counts the released bytes, and triggers a collection
+// when there are enough.
 
 import { expect, test } from "vitest";
 import { releaseShared } from "../../../engines/lsm/shared-memory.ts";

@@ -1,3 +1,6 @@
+// Tests the merge of sorted sources (memtables or tables) that each hold at most one version of a
+// key. Source 0 is the newest.
+
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { BlockBuilder, type EntryRun } from "../../../engines/lsm/block.ts";

@@ -91,6 +91,7 @@ describe("the background sync of a log that is filling up", () => {
     });
   });
 
+  // `scratch` marks a disposable store, which need not survive a power loss.
   const optionsWithoutSyncAhead = [
     { scratch: true },
     { durability: "group" },

@@ -46,7 +46,7 @@ function createUnpackedTable(entries: readonly Entry[], options?: TableOptions):
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   table.installImage(step.value.image!);
-  // Once the index is loaded, the table no longer needs its file.
+  // Once `map()` has loaded the index, the table no longer needs its file.
   table.map();
   table.file.closeSync();
   return table;

@@ -1,6 +1,6 @@
 // Helpers for lsm tests: a store with only a few tables per level, so that a small test fills
 // several levels; a comparison of a folder with its manifest; and waiting for inline background
-// work.
+// work (flushes and compactions that run on the main thread).
 
 import path from "node:path";
 import { expect } from "vitest";

@@ -1,6 +1,6 @@
-// Goal: frequently read tables are unpacked into memory only while the store fits in its cache, and
-// unpacking never changes the result of a read. Method: the engine's counters show whether a read
-// accessed a file.
+// Goal: frequently read tables are unpacked (loaded into memory completely, and decompressed) only
+// while the store fits in its cache, and unpacking never changes the result of a read. Method: the
+// engine's counters show whether a read accessed a file.
 
 import { expect, it } from "vitest";
 import type { Engine, Snapshot } from "../../../engines/engine.ts";

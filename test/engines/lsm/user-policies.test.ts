@@ -1,6 +1,10 @@
 // Goal: a custom compaction policy decides which tables are merged. A policy that violates a rule
-// (P1 to P4, see engines/lsm/policy.ts) loses no records, and writes succeed until level 0 is full.
-// Method: policy modules in temp files, and in-memory stores.
+// loses no records, and writes succeed until level 0 is full. Method: policy modules in temp files,
+// and in-memory stores.
+//
+// The rules (engines/lsm/policy.ts): a plan selects distinct tables of one level (P1); merged level
+// 0 tables are adjacent in age (P2); compaction terminates (P3); and level 0 has at most `runs`
+// tables when no compaction is due (P4).
 
 import fs from "node:fs";
 import os from "node:os";
@@ -166,7 +170,7 @@ describe("a custom compaction policy", () => {
     await engine.close();
   });
 
-  it("that is missing is rejected for a new store, but an existing store falls back", async () => {
+  it("that is missing fails a new store, but an existing one falls back to leveled", async () => {
     const fileSystem = new MemoryFileSystem();
     const compaction = writePolicyModule("plan: () => undefined");
     const gone = `${compaction}.gone.mjs`;
@@ -197,7 +201,7 @@ describe("a custom compaction policy", () => {
     await expect(opened).rejects.toThrow(message);
   });
 
-  it("setting must agree with `tiered`, and sizeRatio with spacePercentMax", async () => {
+  it("must not contradict `tiered`, and sizeRatio must fit spacePercentMax", async () => {
     const opened = (settings: object) =>
       openTiny(new MemoryFileSystem(), { settings: { ...settings } });
     await expect(opened({ tiered: true, compaction: "leveled" })).rejects.toThrow("remove tiered");

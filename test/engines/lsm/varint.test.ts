@@ -41,7 +41,7 @@ describe("varint", () => {
     expect(reader.at).toBe(at);
   });
 
-  it("resumes decoding at the third byte", () => {
+  it("readLongVarint finishes a number whose first two bytes are already decoded", () => {
     const bytes = new Uint8Array(VARINT_BYTES_MAX);
     for (const number of createNumbers().filter((each) => each >= 2 ** 14)) {
       writeVarint(bytes, 0, number);

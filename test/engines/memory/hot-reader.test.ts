@@ -1,5 +1,5 @@
-// Goal: a thread that reads another thread's hot values gets either the newest value of a key or
-// nothing, even while pages are evicted and reused.
+// Goal: a thread that reads another thread's hot values (the memory engine's value cache) gets
+// either the newest value of a key or nothing, even while pages are evicted and reused.
 
 import { expect, test } from "vitest";
 import { HotReader } from "../../../engines/memory/hot-reader.ts";
@@ -21,9 +21,9 @@ const createKey = (number: number) => new TextEncoder().encode(`key ${number}`.p
 const createValue = (number: number, length: number) => new Uint8Array(length).fill(number);
 
 test.each([
-  ["evicted", BUDGET_BYTES, 3000],
-  ["split", 2 ** 22, 20_000],
-])("a reader sees the writer's values while pages and tables are %s", (_, budgetBytes, keys) => {
+  ["pages are evicted", BUDGET_BYTES, 3000],
+  ["hash tables are split", 2 ** 22, 20_000],
+])("a reader sees the writer's values while %s", (_, budgetBytes, keys) => {
   const { hot, reader, put } = createWriterAndReader(budgetBytes);
   const random = new Random(1);
   let found = 0;

@@ -1,6 +1,7 @@
-// Goal: the hot values are exactly those that the eviction policy selects, they stay within the
-// budget, and a scan does not displace them. Method: random calls compared with a simple model of
-// the policy (policy-model.ts), and a trace that contains a scan, compared with LRU.
+// Goal: the hot values (the memory engine's value cache) are exactly those that the eviction policy
+// selects, they stay within the budget, and a scan does not displace them. Method: random calls
+// compared with a simple model of the policy (policy-model.ts), and a trace that contains a scan,
+// compared with LRU.
 
 import { describe, expect, it } from "vitest";
 import { HotValues } from "../../../engines/memory/hot-values.ts";

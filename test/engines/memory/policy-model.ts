@@ -1,5 +1,6 @@
-// A straightforward reference implementation of the eviction policy in hot-values.ts, using
-// objects, arrays and linear searches. Both must hold the same values after every call.
+// A straightforward reference implementation of the eviction policy in hot-values.ts (S3-FIFO,
+// applied to pages of values), using objects, arrays and linear searches. Both must hold the same
+// values after every call. To "clean" a page is to move its live records elsewhere and release it.
 
 import { HotPages } from "../../../engines/memory/hot-records.ts";
 import { hashKey } from "../../../engines/storage/record.ts";
@@ -33,12 +34,17 @@ export class PolicyModel {
   readonly #pageBytes: number;
   readonly #limit: number;
   readonly #queues: Record<QueueName, ModelPage[]> = { small: [], main: [] };
+  /** The page of each queue to which new records are appended. */
   readonly #open: Record<QueueName, ModelPage | undefined> = { small: undefined, main: undefined };
   /** The next page number. If pages tie for cleaning, the lowest number is cleaned first. */
   #nextPageNumber = 1;
+  /** The numbers of released pages whose memory was freed. */
   readonly #free: number[] = [];
+  /** The numbers of released pages whose memory is kept for reuse. */
   readonly #spare: number[] = [];
+  /** The bytes that may be kept from the next evicted pages. Each eviction adds half a page. */
   #credit = 0;
+  /** The number of slots in the ghost table, which has the hashes of recently evicted keys. */
   #ghostCells = 1024;
   #ghosts = new Map<number, number>();
   evictions = 0;

@@ -1,5 +1,6 @@
-// Goal: a snapshot file replaces the earlier files in small steps, without affecting reads, reads
-// from snapshots, writes, or writes that are rolled back in the meantime.
+// Goal: a snapshot file (the memory engine's dump of all live records) replaces the earlier data
+// files in small steps, without affecting reads, reads from `snapshot()` views, writes, or writes
+// that are rolled back in the meantime. The writer of the file pauses at each asynchronous read.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -75,7 +76,7 @@ describe("writing a snapshot file", () => {
     });
   });
 
-  it("starts at twice the live data, even if the store was reopened in between", async () => {
+  it("starts when the files are twice the size of the live data, even across reopens", async () => {
     await inTempDir(async (dir) => {
       let begun = 0;
       const onEvent = ({ phase }: EngineEvent) => void (begun += phase === "begin" ? 1 : 0);

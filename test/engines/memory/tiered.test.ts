@@ -192,6 +192,7 @@ describe("a store larger than its memory budget", () => {
 });
 
 describe("random operations with a tiny budget", () => {
+  // Write grouping: `one` writes each put separately, and `tick` combines the puts of one tick.
   it.each<[number, Durability, "one" | "tick"]>([
     [1, "memory", "one"],
     [2, "os", "one"],

@@ -10,7 +10,10 @@ import {
   SingleCommits,
 } from "../../../engines/native/leveldb.ts";
 
-/** Records the keys of each commit, and leaves the commit pending until `finish` is called. */
+/**
+ * Records the keys of each commit, and leaves the commit pending until `finish` is called. A put of
+ * key 2 is recorded as "2", and a delete as "-2".
+ */
 class SlowStore {
   readonly commits: string[][] = [];
   readonly syncs: boolean[] = [];

@@ -1,6 +1,6 @@
-// Goal: every engine provides the durability level that its result rows state. Method: strace
-// counts the sync calls while one client fills a store. There must be one per put at `group` and
-// `sync` (with one client, each group is one put), and at `os` only the few for opening and
+// Goal: every engine provides the durability level that benchmark results report for it. Method:
+// strace counts the sync calls while one client fills a store. There must be one per put at `group`
+// and `sync` (with one client, each group is one put), and at `os` only the few for opening and
 // closing.
 
 import { execFileSync } from "node:child_process";

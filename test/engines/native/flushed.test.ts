@@ -1,4 +1,6 @@
-// Tests the visible behaviour of the native adapters at durability `os` after a flush. The tests in
+// Tests the visible behaviour of the native adapters at durability `os` (no sync per write) after a
+// flush. An engine whose unsynced writes could destroy flushed data then switches to a stronger
+// durability level, `osOnceFlushed`, unless the store is disposable (`scratch`). The tests in
 // test/engines/power-loss/ check that the flushed data actually survives.
 
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,5 @@
-// Opens and reads a store after a power loss, and describes the outcome.
+// Opens and reads a store after a power loss. Returns "intact" if the store holds a prefix of the
+// writes that includes all acknowledged ones, and otherwise a description of the error.
 
 import { CaseContext } from "../../../engines/conformance/case.ts";
 import { type CrashedStore, expectPrefix } from "../../../engines/conformance/crash-plan.ts";

@@ -13,6 +13,7 @@ export interface CheckerTask {
 
 const { engine, stores } = JSON.parse(process.argv[2]!) as CheckerTask;
 const module = await loadEngine(engine);
+// `store.at` describes when the power was lost.
 for (const store of stores) {
   process.stdout.write(`${store.at}: `);
   process.stdout.write(`${await checkCrashedStore(module, nodeFileSystem, store)}\n`);

@@ -34,6 +34,7 @@ interface Case {
   readonly durability: Durability;
   readonly operationsPerCycle: readonly number[];
   readonly settings?: EngineOptions["settings"];
+  /** Whether any subset of the unsynced writes may survive, not only a prefix. */
   readonly mayHaveHoles?: boolean;
 }
 
@@ -137,6 +138,7 @@ interface Loss {
  * point.
  */
 function drawLosses(dir: string, events: readonly DiskEvent[], testCase: Case): Loss[] {
+  // The writer appends an operation's number to the file DURABLE once the operation is durable.
   const durablePoints = events.flatMap((event, i) =>
     event.kind === "write" && event.file === "DURABLE"
       ? [{ end: i + 1, operation: Number(new TextDecoder().decode(event.bytes)) }]
@@ -201,7 +203,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated f
   });
 
   it.each(CASES)(
-    "keeps what $engine made durable at $durability, if the engine is installed",
+    "keeps the data that $engine made durable at $durability, if it is installed",
     async (testCase) => {
       const events = recorded.get(testCase);
       if (events === undefined) return;

@@ -6,11 +6,11 @@ import { fuzz } from "../../support/fuzz.ts";
 
 const hex = (text: string) =>
   [...Buffer.from(text)].map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`).join("");
-const quoted = (name: string) => `"${hex(`/room/${name}`)}"`;
-const file = (fd: number, name: string) => `${fd}<${hex(`/room/${name}`)}>`;
+const quoted = (name: string) => `"${hex(`/data/${name}`)}"`;
+const file = (fd: number, name: string) => `${fd}<${hex(`/data/${name}`)}>`;
 const open = (fd: number, name: string, flags = "O_RDWR|O_CREAT") =>
   `7 openat(AT_FDCWD<${hex("/")}>, ${quoted(name)}, ${flags}, 0644) = ${file(fd, name)}`;
-const read = (...lines: string[]) => readTrace(Buffer.from(lines.join("\n")), "/room");
+const read = (...lines: string[]) => readTrace(Buffer.from(lines.join("\n")), "/data");
 
 const PARTS = `[{iov_base="${hex("t")}", iov_len=1}, {iov_base="${hex("wo")}", iov_len=2}]`;
 const WRITES = [
@@ -42,7 +42,7 @@ test("tracks file positions across writes, and matches calls by thread", () => {
 
 test("parses syncs, renames and removals of files and folders", () => {
   const events = read(
-    `7 fsync(5<${hex("/room")}>) = 0`,
+    `7 fsync(5<${hex("/data")}>) = 0`,
     `7 rename(${quoted("a")}, ${quoted("b")}) = 0`,
     `7 unlink(${quoted("c")}) = 0`,
   );
@@ -105,8 +105,8 @@ test("fuzzing: any input yields valid events or is rejected", () => {
     `7 pwritev2(${file(4, "log")}, ${PARTS}, 2, 4, 0) = 3`,
     punch("FALLOC_FL_KEEP_SIZE"),
     map("lock.mdb"),
-    `7 renameat(AT_FDCWD<${hex("/")}>, ${quoted("a")}, 5<${hex("/room")}>, ${quoted("b")}) = 0`,
-    `7 fsync(5<${hex("/room")}>) = 0`,
+    `7 renameat(AT_FDCWD<${hex("/")}>, ${quoted("a")}, 5<${hex("/data")}>, ${quoted("b")}) = 0`,
+    `7 fsync(5<${hex("/data")}>) = 0`,
     `7 unlinkat(AT_FDCWD<${hex("/")}>, ${quoted("b")}, 0) = 0`,
   ];
   fuzz({
@@ -114,7 +114,7 @@ test("fuzzing: any input yields valid events or is rejected", () => {
     rejectionCodes: ["ENGINE_UNSUPPORTED", "ENGINE_CORRUPTION"],
     accepts(input) {
       const begun = new Set<number>();
-      for (const event of readTrace(input, "/room")) check(event, begun);
+      for (const event of readTrace(input, "/data")) check(event, begun);
       return true;
     },
   });

@@ -1,5 +1,5 @@
-// Fuzzes the decoders of logs, manifests and marker files: damaged input must either be rejected or
-// decode to what was written.
+// Fuzzes the decoders of logs, manifests and marker files (which name a folder's engine and
+// format): damaged input must either be rejected or decode to what was written.
 
 import assert from "node:assert";
 import path from "node:path";
@@ -54,6 +54,7 @@ function createLog(durability: Durability): Uint8Array {
 
 /** Scans the log, and checks that each record equals the one originally written at its offset. */
 function scan(file: File, sample: Uint8Array, durability: Durability, isLast: boolean): number {
+  // `provenBytes` is the length that is known to have been intact and synced; 0 means unknown.
   const options = { file, fileId: FILE_ID, from: LOG_HEADER_BYTES, durability, provenBytes: 0 };
   let next = LOG_HEADER_BYTES;
   const { end, tornBytes } = scanLog({ ...options, isLast }, (buffer, at, offset, length) => {

@@ -7,11 +7,14 @@ const SECTOR_BYTES = 512;
 interface ModelFile {
   /** The durable contents, followed by the contents at the start of each unfinished sync. */
   readonly syncStates: Uint8Array[];
+  /** The current contents, including unsynced writes. */
   now: Uint8Array;
 }
 
+/** The directory entries: each file by its name. */
 type Names = Map<string, ModelFile>;
 
+/** A directory change: a creation (only `to`), a removal (only `from`), or a rename. */
 interface Change {
   readonly from?: string;
   readonly to?: string;
@@ -24,6 +27,7 @@ export class DiskModel {
   #live: Names = new Map();
   #durable: Names = new Map();
   #pending: Change[] = [];
+  /** The contents of the last removed or replaced file, which may reappear in appended sectors. */
   #freed: Uint8Array = EMPTY;
 
   names(): string[] {
@@ -78,8 +82,8 @@ export class DiskModel {
   }
 
   /**
-   * Returns why a power loss cannot have left these files, or undefined if it can. With `isHarsh`,
-   * all unsynced changes must have been lost.
+   * Returns why a power loss cannot have left these files, or undefined if it can. With
+   * `losesAllUnsynced`, all unsynced changes must have been lost.
    */
   checkSurvivors(survivors: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
     const problems: string[] = [];

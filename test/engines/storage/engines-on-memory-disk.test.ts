@@ -20,7 +20,10 @@ import {
 const SEEDS = process.env.RINGBENCH_NIGHTLY === "1" ? 2000 : 6;
 const SEEDS_TO_CATCH = 30;
 const CRASH_CYCLES = 8;
-/** Does nothing. As a `settle` callback, it leaves asynchronous syncs pending forever. */
+/**
+ * Does nothing. Passed as a mount's `settle` option, which schedules the completion of asynchronous
+ * I/O, it leaves syncs pending forever.
+ */
 const NEVER = () => {};
 
 type Sabotage = NonNullable<StoreCrashCycleOptions["sabotage"]>;
@@ -79,7 +82,7 @@ describe.each(OWN_ENGINES)("$name on an in-memory disk", (module) => {
     ["group", "group"],
     ["sync", "sync"],
   ])(
-    "a process at %s is killed; a flush by the next one at %s makes its writes durable",
+    "after a kill at %s, a flush by the next process at %s makes the writes durable",
     async (durability, next) => {
       for (const count of [1, 20, 40, 60, 80]) {
         const disk = new MemoryDisk();

@@ -190,6 +190,7 @@ test.each(["hashlog", "lsm", "memory"] as const)(
   async (name) => {
     const fileSystem = new LimitedFileSystem();
     const options = { dir: "/store", fileSystem, settings: SETTINGS[name], cacheBytes: 2 ** 17 };
+    // `scratch` marks the store as disposable: it need not survive a power loss.
     const engine = await openEngine(name, { ...options, scratch: true });
     const random = new Random(1);
     const fill = async (round: number) => {

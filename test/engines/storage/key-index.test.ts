@@ -1,4 +1,6 @@
-// Goal: KeyIndex behaves like a Map, and keeps working beyond the maximum size of a Map.
+// Goal: KeyIndex behaves like a Map, and keeps working beyond the maximum size of a Map. Each key's
+// entry stores three integers for the caller, named `a`, `b` and `c`. An entry is live if `a` is
+// not 0, and the id 0 means "not found".
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

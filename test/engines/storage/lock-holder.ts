@@ -1,6 +1,6 @@
 // A child process that locks the given folder, prints the outcome, and holds the lock until its
-// stdin closes. Mode `release-0.1` locks the way that release did; `no-binary` simulates a platform
-// for which fs-native-extensions has no binary.
+// stdin closes. Mode `release-0.1` locks through an exclusive SQLite transaction, as ringbench 0.1
+// did; `no-binary` simulates a platform for which fs-native-extensions has no binary.
 
 import fs from "node:fs";
 import Module from "node:module";

@@ -15,6 +15,10 @@ import { inTempDir } from "../support/stores.ts";
 const HOLDER = fileURLToPath(new URL("./lock-holder.ts", import.meta.url));
 const LOCKED = expect.objectContaining({ code: "ENGINE_LOCKED" });
 
+/**
+ * How the child process locks: as this release does, as it does on a platform without the native
+ * locking module (`no-binary`), or through SQLite, as ringbench 0.1 did.
+ */
 type LockMode = "current" | "no-binary" | "release-0.1";
 /**
  * The output of a process that fails to get the lock: our error code, or SQLite's (5 is

@@ -1,5 +1,10 @@
 // Tests what a write waits for at each durability level, and which writes are grouped. The log is
 // written to a fake file whose syncs the test completes.
+//
+// The durability levels are `memory` (buffered in the process), `os` (written but not synced),
+// `group` (group commit) and `sync` (one sync per write). Write grouping `one` writes each put
+// separately, and `tick` combines the puts of one tick. A `scratch` store is disposable. A sync
+// mark is a log record that stores the offset up to which the file was synced.
 
 import { describe, expect, it } from "vitest";
 import type { Durability } from "../../../engines/engine.ts";

@@ -1,5 +1,7 @@
 // Goal: a MemoryDisk injects the configured faults, reports them with operating system error codes,
-// and is left in the state that each fault specifies. Method: one test for each fault.
+// and is left in the state that each fault specifies. Method: one test for each fault. The disk's
+// `syncMode` is `honest` (syncs work), `failing` (they throw EIO) or `lying` (they succeed but do
+// nothing).
 
 import { describe, expect, it } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -169,14 +171,14 @@ describe("a scheduled crash", () => {
 });
 
 describe("a failed sync", () => {
-  it.each(["failing", "planned"])(
+  it.each(["sync mode", "scheduled failure"])(
     "loses data even if a later sync succeeds (%s)",
     async (failureKind) => {
       const { disk, file, write, content } = openTestFile();
       write("old");
       file.syncSync();
       write("lost".repeat(2000));
-      if (failureKind === "failing") disk.syncMode = "failing";
+      if (failureKind === "sync mode") disk.syncMode = "failing";
       else disk.failAt(1, { only: "sync" });
       await expect(file.sync()).rejects.toThrow(error("EIO"));
       disk.syncMode = "honest";

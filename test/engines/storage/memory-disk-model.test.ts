@@ -13,6 +13,10 @@ describe("a MemoryDisk, compared with its model,", () => {
   const NAMES = ["/d/a", "/d/b", "/d/c"];
   const name = fc.constantFrom(...NAMES);
   const position = fc.oneof(fc.nat(12_000), fc.constantFrom(0, 511, 512, 4095, 4096, 4097));
+  // A step is an operation, a file name, and two arguments `a` and `b`. For a write they are the
+  // position and the length, and for `losePower` the seed and, if `b` is 0, the loss of all
+  // unsynced data. `a` is also the size for `truncate`, and the index of the target name or of the
+  // pending sync.
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.tuple(fc.constant("write"), name, position, fc.nat(6000)) },
     { weight: 2, arbitrary: fc.tuple(fc.constant("append"), name, fc.nat(2), fc.nat(6000)) },

@@ -1,5 +1,6 @@
 // Goal: for each way in which a process can end, a MemoryDisk keeps durable data and can lose any
-// other data. Method: one test for each rule, over many seeds.
+// other data. Method: one test for each rule, over many seeds. A mount's `settle` option receives
+// the completion callback of each asynchronous operation, so that a test decides when it completes.
 
 import { describe, expect, it } from "vitest";
 import type { File, FileSystem } from "../../../engines/storage/filesystem.ts";
@@ -95,6 +96,7 @@ describe("ending the process", () => {
   it("is required before the disk can be mounted again", () => {
     const disk = new MemoryDisk();
     disk.mount();
+    // The message starts with the invariant's number in memory-disk.ts: one mount at a time.
     expect(() => disk.mount()).toThrow("I1");
   });
 
@@ -182,20 +184,17 @@ describe("a power loss", () => {
     [["/d", "/"], false],
     [["/", "/d", "/d/e"], true],
     [[], false],
-  ])(
-    "always keeps a file only if all its new folders were synced: %j gives %s",
-    (synced, isSafe) => {
-      const run = (fileSystem: FileSystem) => {
-        fileSystem.makeDirSync("/d/e");
-        const file = fileSystem.openSync("/d/e/a", "create");
-        append(file, "new");
-        file.syncSync();
-        for (const dir of synced) fileSystem.syncDirSync(dir);
-      };
-      const expected = isSafe ? ["new"] : ["new", undefined];
-      expect([...countOutcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
-    },
-  );
+  ])("guarantees a file only if all its new folders were synced: %j gives %s", (synced, isSafe) => {
+    const run = (fileSystem: FileSystem) => {
+      fileSystem.makeDirSync("/d/e");
+      const file = fileSystem.openSync("/d/e/a", "create");
+      append(file, "new");
+      file.syncSync();
+      for (const dir of synced) fileSystem.syncDirSync(dir);
+    };
+    const expected = isSafe ? ["new"] : ["new", undefined];
+    expect([...countOutcomes("/d/e/a", run).keys()].sort()).toEqual(expected);
+  });
 
   it("can drop a folder with all its contents, and the folder can be recreated", () => {
     const disk = new MemoryDisk(new Map([["/kept/a", bytes("old")]]));

@@ -37,6 +37,7 @@ export interface StoreCrashCycleOptions {
 /** Event counts, so that a test can assert that the cycles were not trivial. */
 export interface CrashCycleCounts {
   cycles: number;
+  /** Cycles in which a scheduled crash interrupted an operation. */
   crashes: number;
   /** Crashes that lost writes that were not guaranteed. */
   losses: number;

@@ -1,5 +1,6 @@
 // Goal: a rollback restores earlier values of index entries, and a snapshot keeps reading them,
-// whatever happens in between.
+// whatever happens in between. An entry holds three integers; the test tracks the first, `a`, which
+// `read` leaves in `versions.a`.
 
 import { describe, expect, it } from "vitest";
 import { type IndexSnapshot, VersionedIndex } from "../../../engines/storage/versioned-index.ts";

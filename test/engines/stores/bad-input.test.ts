@@ -1,6 +1,7 @@
 // Goal: a user's mistake is rejected with an error that names the problem and its location, and the
 // folder is left unchanged. Method: for each engine, make each mistake once on a small in-memory
-// store.
+// store. The marker file, ENGINE, names a folder's engine and format. `checkDamagedStore` returns
+// the outcome "right" if all data reads back correctly.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -131,7 +132,7 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
   });
 
   it.each([true, false])(
-    "a store with any file but a hint missing (closed cleanly: %s)",
+    "a store with any file but a hint file missing (closed cleanly: %s)",
     async (clean) => {
       const store = await build(clean);
       for (const missing of store.files.keys()) {
@@ -155,7 +156,7 @@ describe.each(OWN_ENGINES)("$name rejects, without changing the folder,", (modul
   );
 
   it.each([true, false])(
-    "a store with any file but a hint emptied (closed cleanly: %s)",
+    "a store with any file but a hint file emptied (closed cleanly: %s)",
     async (clean) => {
       const store = await build(clean);
       for (const emptied of store.files.keys()) {

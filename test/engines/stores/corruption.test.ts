@@ -1,8 +1,9 @@
 // Goal: corruption is never returned as data. Method: build an in-memory store with a few hundred
 // bytes per file, flip each bit of each file, truncate each file to each length, and read
-// everything each time. tiny-store.ts defines the allowed outcomes. Falling back to an earlier
-// state is allowed only for damage in the file that was being written, where a flipped bit may lose
-// at most the last two writes.
+// everything each time. The allowed outcomes (tiny-store.ts) are correct data ("right"), a
+// corruption error ("refused"), or an earlier state ("prefix"). Falling back to an earlier state is
+// allowed only for damage in the file that was being written, where a flipped bit may lose at most
+// the last two writes.
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";

@@ -28,6 +28,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 interface Progress {
   /** The state after each write, in order; index 0 is the empty store. */
   readonly states: Map<string, string>[];
+  /** The index in `states` of the last acknowledged write. */
   acknowledged: number;
 }
 

@@ -1,6 +1,7 @@
 // Goal: a failed write has no effect and later writes succeed, whereas a failed sync makes the
 // store read-only. Method: make each write, sync and file creation fail, one per run, with ENOSPC
-// or EIO. A failing write is half written.
+// or EIO. A failing write is half written. Write grouping `one` writes each put separately, and
+// `tick` combines the puts of one tick.
 
 import { describe, expect, it } from "vitest";
 import type { Durability, EngineModule } from "../../../engines/engine.ts";
@@ -235,7 +236,7 @@ describe.each(OWN_ENGINES)("$name closed after a failed sync", (module) => {
       });
       const found = [...(await readContents(reopenedEngine)).keys()];
       if (durability === "memory")
-        expect(found, "the write whose loss close reported is absent").toEqual(["kept"]);
+        expect(found, "close reported this write as lost, so it must be absent").toEqual(["kept"]);
       else expect(found).toContain("kept");
       await reopenedEngine.close();
     },

@@ -27,6 +27,8 @@ function readHexExample(page: string): Uint8Array {
 }
 
 describe("FORMAT.md", () => {
+  // Each row has the page, the file id, the durability, and the records as `KIND SEQUENCE
+  // key=value`. Kind 1 is a put, 2 a delete, and 3 a sync mark.
   it.each([
     ["hashlog/FORMAT.md", 1, "group", ["1 1 k1=apple", "3 52 =", "2 2 k1="]],
     ["memory/FORMAT.md", 2, "sync", ["1 3 k1=apple"]],
@@ -41,6 +43,7 @@ describe("FORMAT.md", () => {
         expect(readLogHeader(file, fileId)).toBe(durability);
         const scan = { file, fileId, from: LOG_HEADER_BYTES, durability, isLast: false };
         const seen: string[] = [];
+        // `provenBytes` is the length that is known to be intact, so no torn tail is tolerated.
         const result = scanLog({ ...scan, provenBytes: content.length }, (buffer, at, offset) => {
           const keyEnd = at + RECORD_HEADER_BYTES + keyLengthAt(buffer, at);
           const key = buffer.bytes.slice(at + RECORD_HEADER_BYTES, keyEnd);

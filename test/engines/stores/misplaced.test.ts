@@ -1,6 +1,7 @@
 // Goal: bytes that are intact but in the wrong location are never returned as data. Method: in an
 // in-memory store, swap files, append to them, replace them with files of another store, and copy
-// blocks over other blocks. tiny-store.ts defines the allowed outcomes.
+// blocks over other blocks. The possible outcomes (tiny-store.ts) are correct data ("right"), a
+// corruption error ("refused"), or an earlier state of the store ("prefix").
 
 import path from "node:path";
 import { describe, expect, it } from "vitest";
@@ -12,6 +13,7 @@ import { buildTinyStore, checkDamagedStore, type TinyStore } from "../support/ti
 const COUNT = 30;
 const BLOCK_BYTES = process.env.RINGBENCH_NIGHTLY === "1" ? [512, 64] : [256];
 const SEED = 20;
+/** The durability level, and whether the store is closed cleanly. */
 const MODES: [Durability, boolean][] = [
   ["os", true],
   ["os", false],

@@ -34,6 +34,7 @@ export function getSampleStride(defaultStride: number): number {
 export interface OpenOptions {
   readonly durability?: Durability;
   readonly fileSystem?: FileSystem;
+  /** `one` writes each put separately, and `tick` combines the puts of one tick. */
   readonly writeGrouping?: "one" | "tick";
   readonly settings?: EngineOptions["settings"];
   readonly cacheBytes?: number;

@@ -1,4 +1,5 @@
-// Goal: an engine behaves the same in an attached thread as in the thread that opened it.
+// Goal: an engine behaves the same in an attached thread (one that uses it through a shared handle)
+// as in the thread that opened it.
 
 import { afterAll, describe, expect, test } from "vitest";
 import { conformanceCases, runConformanceCase } from "../../../engines/conformance/suite.ts";
@@ -13,7 +14,8 @@ const owners = new OwnerThreads();
 afterAll(() => owners.end());
 
 /**
- * The other topics cover locks, files, events and statistics, which only the owning thread handles.
+ * The topics (name prefixes) of the conformance cases to run. The other topics cover locks, files,
+ * events and statistics, which only the owning thread handles.
  */
 const TOPICS = /^(?:basics|batches|scans|cursors|snapshots|limits|errors|randomized|reopen):/;
 const KEY = Buffer.from("k");

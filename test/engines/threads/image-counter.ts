@@ -1,4 +1,7 @@
-/** Worker data for counting the unpacked tables (images) of a thread. Import this module first. */
+/**
+ * Worker data for counting a thread's table images: the lsm tables that it holds fully in memory,
+ * decompressed. Import this module before the engine.
+ */
 
 import { workerData } from "node:worker_threads";
 import { Table } from "../../../engines/lsm/table.ts";

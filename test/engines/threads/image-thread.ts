@@ -1,4 +1,5 @@
-// A worker thread of images.test.ts. It reads all keys on request, and is idle otherwise.
+// A worker thread of images.test.ts. For each message with a number of keys, it reads those keys
+// and replies with the number of wrong values. The message 0 makes it exit.
 
 import "./image-counter.ts";
 import { parentPort, workerData } from "node:worker_threads";

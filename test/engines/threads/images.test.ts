@@ -1,6 +1,6 @@
-// Goal: threads that share an lsm store read the same unpacked tables (images), stay within the
-// cache limit, and drop an image when the owning thread does. Method: each thread counts its
-// images.
+// Goal: threads that share an lsm store read the same table images (tables that were unpacked, that
+// is, decompressed into memory), stay within the cache limit, and drop an image when the owning
+// thread does. Method: each thread counts its images.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -90,6 +90,7 @@ test("tables that one thread reads are unpacked for all threads, and dropped by 
 test("reads are correct during compactions while images change and threads restart", async () => {
   await inTempDir(async (dir) => {
     const engine = await openStore(dir, 2 ** 24);
+    // Two entries per key: the version of the last write that started, and that completed.
     const versions = new Int32Array(new SharedArrayBuffer(8 * KEYS));
     const stop = new Int32Array(new SharedArrayBuffer(4));
     const images = new Int32Array(new SharedArrayBuffer(8));
@@ -141,6 +142,7 @@ test("a thread that is terminated while reading releases its part of the cache",
     const engine = await openStore(dir, cacheBytes, 4096);
     await fill(engine, 0, 5 * KEYS);
     const handle = engine.share!();
+    // Two entries per key: the version of the last write that started, and that completed.
     const versions = new Int32Array(new SharedArrayBuffer(8 * KEYS));
     const stop = new Int32Array(new SharedArrayBuffer(4));
     const images = new Int32Array(new SharedArrayBuffer(4));

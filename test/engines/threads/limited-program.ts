@@ -14,8 +14,11 @@ export interface LimitedTask {
   readonly keys: number;
   readonly settings?: EngineOptions["settings"];
   readonly cacheBytes?: number;
+  /** The number of stores that are open at once. */
   readonly stores?: number;
+  /** Whether a second thread attaches to each store and reads it. */
   readonly attaches?: boolean;
+  /** Each store must reach more than this number of files. */
   readonly filesMin?: number;
 }
 

@@ -1,5 +1,6 @@
-// Goal: writes that an attached thread posts to its mailbox join the commits of a busy owner
-// thread, stay in order with writes sent as messages, and receive their errors.
+// Goal: writes that an attached thread posts to its mailbox (a shared-memory slot for one batch)
+// join the commits of the busy owner thread, which opened the engine. They must also stay in order
+// with writes sent as messages, and receive their errors.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
@@ -30,8 +31,9 @@ async function withEngine(
 }
 
 /**
- * Runs the steps in another thread. `outcomes` lists the outcome of each write, in completion
- * order.
+ * Runs the steps in another thread (writer.ts). The step "tick" sends the pending writes, and
+ * "awaitWrites" waits for their results. `outcomes` lists the number of each write, followed by its
+ * error code if it failed, in completion order.
  */
 async function startWriter(engine: Engine, steps: readonly WriterStep[]) {
   const sent = new Int32Array(new SharedArrayBuffer(4));
@@ -64,15 +66,15 @@ describe.each(["lsm", "hashlog", "memory"])("%s", (name) => {
   test("writes by mailbox and by message are applied and acknowledged in order", async () => {
     await withEngine(name, {}, async (engine) => {
       const writer = await startWriter(engine, [
-        ...[{ put: "a", value: "posted" }, "tick" as const],
-        ...[{ put: "a", value: "gathered" }, { put: "b", value: "gathered" }, "tick" as const],
+        ...[{ put: "a", value: "first" }, "tick" as const],
+        ...[{ put: "a", value: "second" }, { put: "b", value: "second" }, "tick" as const],
         { put: "b", value: "batch", isBatch: true },
         ...[{ put: "c", value: LARGE }, "tick" as const],
       ]);
       writer.blockUntilSent();
       expect(await writer.outcomes).toEqual(["0", "1", "2", "3", "4"]);
       const values = await Promise.all(["a", "b", "c"].map((key) => getText(engine, key)));
-      expect(values).toEqual(["gathered", "batch", LARGE]);
+      expect(values).toEqual(["second", "batch", LARGE]);
     });
   });
 
@@ -97,7 +99,7 @@ test("a message that arrives before the mailbox notification does not overtake i
   onTestFinished(() => watch.mockRestore());
   await withEngine("hashlog", {}, async (engine) => {
     const { outcomes } = await startWriter(engine, [
-      ...[{ put: "a", value: "posted" }, "tick" as const],
+      ...[{ put: "a", value: "first" }, "tick" as const],
       { put: "a", value: "batch", isBatch: true },
     ]);
     expect(await outcomes).toEqual(["0", "1"]);
@@ -109,9 +111,9 @@ test("a write receives its synchronous or asynchronous error, and later writes w
   await withEngine("hashlog", {}, async (engine) => {
     vi.spyOn(engine, "put")
       .mockImplementationOnce(() => {
-        throw new EngineError("ENGINE_READ_ONLY", "planted");
+        throw new EngineError("ENGINE_READ_ONLY", "injected fault");
       })
-      .mockRejectedValueOnce(new EngineError("ENGINE_IO", "planted"));
+      .mockRejectedValueOnce(new EngineError("ENGINE_IO", "injected fault"));
     const steps = ["1", "2", LARGE, "4"].flatMap((value) => [
       { put: "a", value },
       "awaitWrites" as const,
@@ -124,7 +126,7 @@ test("a write receives its synchronous or asynchronous error, and later writes w
 
 test("a rejection and a throw in the same tick leave no unhandled rejection", async () => {
   await withEngine("hashlog", {}, async (engine) => {
-    const error = new EngineError("ENGINE_NO_SPACE", "planted");
+    const error = new EngineError("ENGINE_NO_SPACE", "injected fault");
     const { put } = engine;
     // Do not use a vitest mock here, because it would handle the rejection itself.
     engine.put = () => {

@@ -65,6 +65,7 @@ let missingMethod: string | undefined;
 /** The state of one run of the reader. */
 let run = newRun([]);
 
+/** For each choice point, `path` has the index of the option taken, and the number of options. */
 function newRun(path: { taken: number; count: number }[]) {
   return {
     path,
@@ -185,6 +186,7 @@ function load(view: View, index: number, access: Access, expected?: number): num
   run.loads.set(stores, count);
   if (count > LOADS_PER_ATTEMPT[access]) {
     const { word, access: storedBy } = visible[0]!;
+    // An odd seqlock version means that the writer is still in the middle of its update.
     const stays = access === "plain" || (storedBy === "rmw" && (word & 1) === 1);
     visible = [stays ? visible[0]! : visible.at(-1)!];
   }

@@ -1,5 +1,6 @@
 // The worker thread of races.test.ts. It runs the real writers and readers under the model checker
-// in memory-model.ts.
+// in memory-model.ts. The writer is the owner: the thread that opened the engine. A mailbox is a
+// shared-memory slot through which another thread submits writes to it.
 
 import "./memory-model.ts";
 import assert from "node:assert";
@@ -160,7 +161,8 @@ function read(reader: Engine, { reads }: Scenario): Omit<Outcome, "acknowledged"
 
 async function exploreEngine(name: string, dir: string, scenario: Scenario): Promise<string[]> {
   const module = await loadEngine(name);
-  // At `sync` no write goes through a mapping, so `writeToFullDisk` can fail it.
+  // At durability `sync` no write goes through a memory mapping, so `writeToFullDisk` can make the
+  // write fail.
   const engine = await openEngine(name, {
     dir,
     durability: "sync",

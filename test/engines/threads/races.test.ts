@@ -1,5 +1,6 @@
-// Goal: an attached thread reads correct values in every interleaving with the owner, and with
-// every reordering that the ECMAScript memory model allows. memory-model.ts tries them all.
+// Goal: a thread that is attached to an engine reads correct values in every interleaving with the
+// owner (the thread that opened the engine and writes), and with every reordering that the
+// ECMAScript memory model allows. memory-model.ts tries them all.
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";

@@ -1,4 +1,5 @@
 // Goal: an attached thread never returns bytes of another record, even if an index entry is wrong.
+// It reads a record either from a file or from the log's tail, which is in shared memory.
 
 import fs from "node:fs";
 import path from "node:path";

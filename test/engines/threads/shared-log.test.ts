@@ -24,7 +24,7 @@ const SMALL_SETTINGS = {
 } as const;
 
 test.each(["hashlog", "memory", "lsm"] as const)(
-  "%s: a thread reads a growing store",
+  "%s: a thread reads current values from a growing store",
   async (name) => {
     await inTempDir(async (dir) => {
       const engine = await openEngine(name, {
@@ -32,6 +32,7 @@ test.each(["hashlog", "memory", "lsm"] as const)(
         settings: SMALL_SETTINGS[name],
         cacheBytes: 2 ** 22,
       });
+      // Two entries per key: the version of the last write that started, and that completed.
       const versions = new Int32Array(new SharedArrayBuffer(8 * KEYS));
       const stop = new Int32Array(new SharedArrayBuffer(4));
       const handle = engine.share!();

@@ -9,6 +9,7 @@ test("an index entry that changes while it is being read is rejected", () => {
   const id = owner.insert(new TextEncoder().encode("key"));
   owner.share(() => {});
   const { entries } = owner;
+  // The fields of an entry are the file, the offset and the length.
   entries.set(id, 1, 100, 5);
   // The owner writes a longer value to the same file while the entry's fields are being copied.
   const into = new Proxy(new Uint32Array(3), {
@@ -20,8 +21,8 @@ test("an index entry that changes while it is being read is rejected", () => {
     get: (target, name) => target[Number(name)],
   });
   const isConsistent = entries.readShared(id, into);
-  expect({ isWhole: isConsistent, fields: [into[1], into[2]] }).not.toEqual({
-    isWhole: true,
+  expect({ isConsistent, fields: [into[1], into[2]] }).not.toEqual({
+    isConsistent: true,
     fields: [100, 7],
   });
   expect(entries.readShared(id, new Uint32Array(3))).toBe(true);

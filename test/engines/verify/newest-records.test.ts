@@ -1,5 +1,5 @@
-// Goal: the newest record of a key is selected by the rank of its file and then by sequence number,
-// even after billions of writes.
+// Goal: the newest record of a key is selected by the rank of its file (a lower rank is newer) and
+// then by sequence number, even after billions of writes. `take` returns true for that record only.
 
 import { expect, test } from "vitest";
 import { NewestRecords } from "../../../engines/verify/newest-records.ts";

@@ -1,6 +1,11 @@
 // Goal: a repair copies all intact records of a damaged store to a new store, and reports every key
 // that is missing or stale there. Method: build stores of several files with known records, damage
 // each kind of file, and compare the repaired store with the original.
+//
+// In a repair's report, `losses` lists the damaged regions, with `hasNameless` set if some of their
+// keys cannot be identified. `older` lists the keys whose saved value may be stale. `suspects`
+// counts further values that may be stale because of unidentified keys; `atMost` bounds how many
+// really are.
 
 import path from "node:path";
 import { describe, expect, test } from "vitest";
@@ -56,6 +61,7 @@ async function buildStore(module: EngineModule, isClosed: boolean): Promise<Buil
 }
 
 interface RepairTestOptions {
+  /** Whether to omit the values that may be stale. */
   readonly omitsOlder?: boolean;
   /** Whether the machine has restarted since the store was written. */
   readonly isRestarted?: boolean;
@@ -372,7 +378,7 @@ test("a table with a damaged index, filter, tail or footer is recovered by check
   const tables = [...original.files.keys()].filter((file) => file.endsWith(".sst"));
   for (const file of tables) {
     const { length } = original.files.get(file)!;
-    // A table ends with its index, filter, tail and footer.
+    // A table ends with its index, filter, tail (the metadata block) and footer.
     for (const fromEnd of [1, 15, 30, 90, 200, 300]) {
       const { report, saved } = await runRepair(
         LSM,
@@ -386,7 +392,7 @@ test("a table with a damaged index, filter, tail or footer is recovered by check
   }
 });
 
-test("stale values under a damaged block are reported, narrowed by its filter", async () => {
+test("the filter narrows the report of stale values hidden by a damaged block", async () => {
   const disk = new MemoryDisk();
   const settings = { ...getSmallFileSettings(LSM), level0Trigger: 12, largeValueBytes: 1000 };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
@@ -452,7 +458,7 @@ class BadPageFileSystem extends FaultyFileSystem {
     const readSync: File["readSync"] = (buffer, offset, length, position) => {
       const isBad = position <= this.offset && position + length > this.offset;
       if (isBad && filePath === this.file) {
-        throw Object.assign(new Error("EIO: planted"), { code: "EIO" });
+        throw Object.assign(new Error("EIO: injected fault"), { code: "EIO" });
       }
       return file.readSync(buffer, offset, length, position);
     };
@@ -461,7 +467,7 @@ class BadPageFileSystem extends FaultyFileSystem {
 
   override lockSync(dir: string): FolderLock {
     if (dir !== DIR) return super.lockSync(dir);
-    throw Object.assign(new Error("EROFS: planted"), { code: "EROFS" });
+    throw Object.assign(new Error("EROFS: injected fault"), { code: "EROFS" });
   }
 }
 

@@ -128,6 +128,7 @@ test.each(Object.keys(TINY_SETTINGS))(
         const { liveRecords, problems } = await verifyFolder({ dir: folder });
         expect(problems, folder).toEqual([]);
         const format = STORE_FORMATS.find(({ identity }) => identity.engine === name)!;
+        // Count again with only 64 slots for keys, which forces several passes.
         const overlay = new OverlayFileSystem(nodeFileSystem);
         const overlayOptions = completeOptions({ dir: folder, fileSystem: overlay });
         expect(await checkStore(format, overlayOptions, new LiveKeys(64))).toMatchObject({
