@@ -86,7 +86,10 @@ async function loadBuiltIn(name: string, load: () => Promise<EngineModule>): Pro
   }
 }
 
-/** The capabilities that every engine module must declare in `supports`. */
+/**
+ * The capabilities that every engine module must declare in `supports`. The excluded capabilities
+ * are optional; engine.ts describes them all.
+ */
 type RequiredCapability = Exclude<
   keyof Capabilities,
   "osOnceFlushed" | "weakSyncOn" | "compactsOnWrites" | "threads"

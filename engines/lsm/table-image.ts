@@ -51,6 +51,7 @@ export function sumImageBufferBytes({ bytes, blockEnds, slots }: TableImageBuffe
 }
 
 export class TableImage {
+  /** The shared buffers, from which another thread can construct the same image. */
   readonly parts: TableImageBuffers;
   readonly bytes: Uint8Array;
   readonly #blockEnds: Uint32Array;

@@ -4,13 +4,14 @@
 //   manifest:  snapshot file*  log+     the last log is open
 //
 // When the logs are much larger than the live records, a new log is started. All live records are
-// then written in the background to snapshot files, which replace the previous files.
+// then written in the background to snapshot files, which replace the previous files. A snapshot
+// file is unrelated to a read snapshot (`Snapshot`), which is a point-in-time view for reads.
 //
 // Invariants:
 //  I1. The index entry of a live key holds three 32-bit words `a`, `b` and `c`: the file number,
 //      the record's offset in that file / 4, and the value length. This holds even if the value is
 //      in memory, so eviction writes nothing.
-//  I2. Every file that the index or a snapshot refers to is open.
+//  I2. Every file that the index or a read snapshot refers to is open.
 
 import { checkBytes } from "../check-bytes.ts";
 import {
@@ -83,6 +84,7 @@ interface MemorySettings {
   readonly fileSizeBytes: number;
 }
 
+/** The target of a one-byte asynchronous read that only serves to yield to the event loop. */
 const YIELD_READ_BUFFER = new Uint8Array(1);
 
 class MemoryEngine extends LoggedEngine {
@@ -154,15 +156,18 @@ class MemoryEngine extends LoggedEngine {
     this.#values.getHotValues().sendState(sendUpdate);
   }
 
+  /** Called when other threads start to read the store; gives them access to the hot values. */
   protected override shareTail(sendUpdate: (update: HotUpdate) => void): void {
     this.#values.share(sendUpdate);
   }
 
   protected override indexDelete(): void {
-    // Apply pending cache updates now; until then, other threads read nearby values from files.
+    // Drop the deleted value from the cache now. Until it is dropped, its hash table stays locked,
+    // and other threads must read the values in that table from files.
     this.#values.getHotValues();
   }
 
+  /** Before `length` bytes are appended, starts a new log or a snapshot file if one is due. */
   protected roll(length: number): void {
     const end = this.writer.endOffset;
     const { fileSizeBytes } = this.#settings;
@@ -273,7 +278,9 @@ class MemoryEngine extends LoggedEngine {
       memoryBytes: {
         index: this.indexMemoryBytes(),
         values: values.getHotValues().valueBytes,
+        // The hash tables that locate the hot values.
         places: values.getHotValues().tableBytes,
+        // The log writer's buffer, which holds the newest records.
         tail: this.writer.memoryBytes,
       },
       syncs: this.writer.syncCount,

@@ -152,6 +152,8 @@ function readFile(recovery: Recovery, entry: ManifestEntry, isLast: boolean): vo
   const stored = recovery.table.add(id, entry.name, file, LOG_HEADER_BYTES);
   recovery.files.push(stored);
   const durability = readLogHeader(file, id);
+  // The length that the manifest guarantees: invalid bytes before it are corruption, not a torn
+  // tail.
   const provenBytes = entry.sizeBytes ?? 0;
   const scan = {
     file,
@@ -190,6 +192,8 @@ function applyRecord(
   const keyEnd = keyStart + keyLength;
   const id = index.insert(buffer.bytes.subarray(keyStart, keyEnd));
   if (!recovery.sequences.recordIfNewest(id, sequence)) return;
+  // In an index entry, `a` is the file number (0 if the key has no value), and `c` the value
+  // length.
   if (entries.a(id) !== 0) countLiveRecord(recovery, keyLength, entries.c(id), -1);
   if (kind === RecordKind.delete) {
     entries.set(id, 0, 0, 0);

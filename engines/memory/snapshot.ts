@@ -9,7 +9,7 @@
 //     and newer records exist only in the log.
 //  4. The manifest is rewritten to list the snapshot files instead of the previous files.
 //  5. Incrementally, the index entries of the copied keys are updated by compare-and-swap.
-//  6. The previous files are retired, and removed once no open snapshot refers to them.
+//  6. The previous files are retired, and removed once no open read snapshot refers to them.
 //
 // A crash before step 4 leaves unlisted snapshot files; a crash after it leaves unlisted previous
 // files. The next open removes either kind.
@@ -103,7 +103,7 @@ export async function replaceWithSnapshot(deps: ReplaceDeps): Promise<number> {
   return output.bytesWritten;
 }
 
-/** Writes the state of a snapshot to another directory, and returns the files. */
+/** Writes the records that a read snapshot sees to another directory, and returns the files. */
 export async function copySnapshot(
   deps: SnapshotFileDeps,
   dir: string,

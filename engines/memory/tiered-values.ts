@@ -48,6 +48,7 @@ export class TieredValues {
   #gets = 0;
   #hits = 0;
   #misses = 0;
+  /** The value of `#misses` when the current sampled get began. */
   #missesBefore = 0;
   readonly #hitTimes = new LatencySample();
   readonly #missTimes = new LatencySample();

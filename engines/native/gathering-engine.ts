@@ -15,7 +15,11 @@ export abstract class GatheringEngine extends NativeEngine {
   readonly #groupCommit: MicrotaskGroupCommit | undefined;
   readonly #gathered = new WriteBatch();
   readonly #isScratch: boolean;
-  /** Whether commits at `os` durability must keep flushed data safe from a power loss. */
+  /**
+   * Whether commits at `os` durability must sync enough that a power loss cannot destroy data that
+   * was already flushed. True after the first flush and in an existing store, except in a scratch
+   * (disposable) store.
+   */
   protected isGuarded: boolean;
 
   constructor(

@@ -136,6 +136,7 @@ export const leveldbModule: EngineModule = {
     return attachTo(handle, async () => {
       const options = completeOptions(handle.options);
       const local = await openLeveldb(ClassicLevel, options, getAttachedFolder(handle));
+      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
       return { local, writer: local, readsManyBySnapshot: true };
     });
   },

@@ -112,6 +112,7 @@ export const lmdbModule: EngineModule = {
   supports: {
     durability: ["os", "group", "sync"],
     weakSyncOn: ["darwin"],
+    // The durability level that `os` effectively has once the store has been flushed.
     osOnceFlushed: DURABILITY_AFTER_FLUSH,
     scan: true,
     snapshot: true,
@@ -240,6 +241,8 @@ class LmdbEngine extends GatheringEngine implements Engine {
     return {
       ...common,
       ...(entryCount === undefined ? {} : { keys: entryCount }),
+      // `isGuarded` means that commits are synced to protect flushed data (see the top of this
+      // file).
       ...(this.isGuarded ? { durability: DURABILITY_AFTER_FLUSH } : {}),
       recovery: { cache: "the kernel's page cache; cacheBytes does not apply" },
     };
@@ -333,7 +336,8 @@ class LmdbReader extends LmdbEngine {
   }
 
   /**
-   * Resets the read transaction once per tick; the package would otherwise reuse a stale one (R9).
+   * Resets the read transaction once per tick. The package would otherwise reuse a stale
+   * transaction, and reads would miss acknowledged writes (R9).
    */
   #refresh(): void {
     if (this.#isFresh) return;

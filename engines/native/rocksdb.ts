@@ -176,7 +176,10 @@ async function loadRocksLevel(): Promise<RocksLevelConstructor> {
 const MIB = 1024 * 1024;
 /** The package passes sizes as 32-bit integers. */
 const SIZE_BYTES_MAX = 0xffff_ffff;
-/** The package gives each memtable a quarter of its budget, and allows six. */
+/**
+ * The package gives each memtable a quarter of its `memtableMemoryBudget`, and allows six
+ * memtables, so that they can take this multiple of the budget.
+ */
 const MEMTABLES_PER_BUDGET = 6 / 4;
 
 function createSettingSpecs(cacheBytes: number) {

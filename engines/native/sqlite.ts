@@ -12,7 +12,8 @@
 //  - `os`: OFF in a new store. A commit writes its pages to the log with write(2) and syncs
 //    nothing, so it survives kill -9. After the first flush, and in an existing store, it is
 //    NORMAL: SQLite syncs the log before a checkpoint and the database file after it, so that the
-//    log never overwrites the only durable copy of a page. A scratch store stays at OFF.
+//    log never overwrites the only durable copy of a page. A scratch (disposable) store stays at
+//    OFF.
 //  - `group`: FULL. A commit syncs the log before it returns; all writers of a tick share the
 //    commit.
 //  - `sync`: FULL, with one transaction per write.
@@ -69,7 +70,10 @@ const SHORT_SCAN_RECORDS = 128;
 const THREAD_CACHE_DIVISOR = 8;
 const BUSY_TIMEOUT_MS = 5000;
 const KIB = 1024;
-/** Commits sync nothing; a checkpoint syncs the log, and the file before the log is reused. */
+/**
+ * Commits sync nothing. A WAL checkpoint syncs the log, and syncs the database file before the log
+ * is reused.
+ */
 const SYNCED_CHECKPOINTS = "PRAGMA synchronous = NORMAL";
 
 interface SqlitePackage {
@@ -122,6 +126,7 @@ export const sqliteModule: EngineModule = {
       tuneConnection(database, cacheBytes / 2);
       const threadOptions = { ...options, cacheBytes: cacheBytes * 2 };
       const local = new SqliteEngine({ options: threadOptions, folder, sqlitePackage, database });
+      // `getMany` reads from a snapshot, so that it never sees part of another thread's batch.
       return { local, writer: owner, readsManyBySnapshot: true };
     });
   },
@@ -330,6 +335,7 @@ class SqliteEngine extends GatheringEngine implements Engine {
     this.fileSystem.syncDirSync(this.dataDir);
   }
 
+  /** Called at the first flush; from then on, SQLite's checkpoints must sync. */
   protected override onGuarded(): void {
     this.#database.exec(SYNCED_CHECKPOINTS);
   }

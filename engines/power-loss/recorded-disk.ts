@@ -25,7 +25,10 @@ class RecordedDisk {
   readonly #changes: NameChange[] = [];
   /** The number of directory operations that are durable. */
   #durableChanges = 0;
-  /** The state that each sync will make durable, by the number of the sync. */
+  /**
+   * The state that each sync will make durable, by the number of the sync: a count of directory
+   * operations, and a version of the file's content.
+   */
   readonly #syncs = new Map<number, { readonly changes: number; readonly version: number }>();
 
   apply(event: DiskEvent): void {
@@ -70,6 +73,7 @@ class RecordedDisk {
       if (from !== undefined) surviving.delete(from);
       if (to !== undefined) surviving.set(to, file);
     }
+    // `share` returns a view of a file's content that later writes do not change.
     const files = new Map<string, Uint8Array>();
     for (const [name, file] of surviving) {
       file.losePower(random);

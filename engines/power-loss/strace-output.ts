@@ -35,6 +35,7 @@ const SHARED_MEMORY_FILE_PATTERN = /(?:^|\/)(?:lock\.mdb|.*-shm)$/;
 interface Descriptor {
   position: number;
   readonly isAppending: boolean;
+  /** Whether every write is synced (O_SYNC or O_DSYNC). */
   readonly isSynced: boolean;
 }
 

@@ -138,7 +138,10 @@ function* findWordCorrections(hashed: HashedWords, expected: number): Generator<
   }
 }
 
-/** Does the same for one lane, which consists of every fourth word starting at `first`. */
+/**
+ * Like `findWordCorrections`, for one lane, which consists of every fourth word starting at
+ * `first`.
+ */
 function* findCorrectionsInLane(
   words: Uint32Array,
   first: number,

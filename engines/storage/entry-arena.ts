@@ -214,7 +214,7 @@ export class EntryArena implements KeySource {
     );
   }
 
-  /** Compares the keys of two entries in the same way. */
+  /** Like `compareKey`, but compares the keys of two entries. */
   compareEntries(left: number, right: number): number {
     return compareRanges(
       this.keyPage(left),
@@ -253,7 +253,7 @@ export class EntryArena implements KeySource {
     const ids = new Uint32Array(count);
     let filled = 0;
     for (const id of this.ids()) ids[filled++] = id;
-    assert(filled === count, "every entry has an id");
+    assert(filled === count, "the given count must equal the number of entries");
     return ids;
   }
 

@@ -20,7 +20,10 @@ const MARKER_PATTERN = /^(ringbench-engine (\S+) (\d+)\n)(?:checksum ([0-9a-f]{8
 /** Files left by the lock or the operating system. A folder with only these counts as empty. */
 const IGNORED_NAMES = new Set([LOCK_NAME, `${LOCK_NAME}-journal`, "lost+found"]);
 
-/** If syncing a folder fails with one of these codes, we cannot have created anything in it. */
+/**
+ * If syncing a folder fails with one of these codes, the folder is not accessible for writing, so
+ * no earlier call can have created anything in it.
+ */
 const NOT_WRITABLE_CODES = new Set(["EACCES", "EPERM", "EROFS"]);
 
 export interface FolderIdentity {

@@ -4,7 +4,8 @@
 // Invariants:
 //  I1. The cursor sees the state of its snapshot, whatever is written, inserted or merged
 //      meanwhile.
-//  I2. If the order has changed since the last step, the cursor seeks again from the last key.
+//  I2. If the ordered index has changed since the last step, the cursor seeks again from the last
+//      key.
 
 import assert from "node:assert";
 import type { Cursor, ScanChunk, ScanOptions } from "../engine.ts";
@@ -16,7 +17,11 @@ const CHUNK_BYTES = 64 * 1024;
 const CHUNK_RECORDS = 512;
 /** The number of records in the first batch. Each later batch is twice as large. */
 const FIRST_RECORDS = 32;
-/** The number of 32-bit words that locate one record of a batch: id, a, b, c (entry-arena.ts). */
+/**
+ * The number of 32-bit words that locate one record of a batch: the id of its index entry, and the
+ * entry's words `a`, `b` and `c` (entry-arena.ts). Word `a` is 0 if the key is absent, and `c` is
+ * the length of the value.
+ */
 const LOCATION_WORDS = 4;
 const NO_LOCATIONS = new Uint32Array(0);
 
@@ -176,7 +181,10 @@ export class IndexCursor implements Cursor {
   #step(): number {
     const { order, versions } = this.#deps;
     const entries = versions.index.entries;
-    assert(order.changes === this.#changesSeen, "I2: the order does not change within a chunk");
+    assert(
+      order.changes === this.#changesSeen,
+      "I2: the ordered index does not change within a chunk",
+    );
     const id = this.#reverse ? order.backward(this.#position) : order.forward(this.#position);
     if (id === 0) return 0;
     const bound = this.#reverse ? this.#lower : this.#upper;

@@ -253,7 +253,7 @@ export class KeyIndex {
     return id;
   }
 
-  /** Returns a new index with only the keys whose word `a` is not 0, and their words. */
+  /** Returns a new index with only the live keys, whose word `a` is not 0, and their words. */
   rebuild(): KeyIndex {
     const fresh = new KeyIndex();
     const { entries } = this;

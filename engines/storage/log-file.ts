@@ -14,7 +14,8 @@
 //  2. Invalid bytes in any file but the last one of the log are corruption.
 //  3. In the last file, search every aligned offset after the invalid bytes for a valid record:
 //     - If there is none, the crash interrupted a write. The tail is torn, and is truncated.
-//     - A sync mark that covers the invalid bytes proves that they were once durable: corruption.
+//     - A sync mark (a record that holds the offset up to which the file was synced) that covers
+//       the invalid bytes proves that they were once durable: corruption.
 //     - Any other record, if the machine has not rebooted since the file was created, means
 //       corruption, because a killed process always leaves a prefix of its writes.
 //     - After a reboot, a power failure may have persisted unsynced pages in any order. If the file

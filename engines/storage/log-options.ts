@@ -7,12 +7,14 @@ import type { RecordBuffer } from "./record.ts";
  * Optional uses of the records in the log's buffer. By default they are only written to the file.
  */
 export interface LogTailOptions {
-  /** Allows `update` to change records that have not been written yet. Defaults to false. */
+  /**
+   * Allows `LogWriter.update` to change records that have not been written yet. Defaults to false.
+   */
   readonly updatesInPlace?: boolean;
   /**
-   * Called before the log leaves a buffer whose first `used` bytes have been written at file offset
-   * `start`. The log continues in the returned buffer, which is either the same one (the default)
-   * or another of at least `bufferBytes`.
+   * Called when the writer has finished with a buffer, whose first `used` bytes have been written
+   * at file offset `start`. The log continues in the returned buffer, which is either the same one
+   * (the default) or another of at least `bufferBytes`.
    */
   readonly onBufferFull?: (
     fileId: number,
@@ -29,6 +31,7 @@ export interface LogBufferOptions extends LogTailOptions {
 
 export interface LogWriterOptions extends LogBufferOptions {
   readonly durability: Durability;
+  /** At `os` durability, whether a commit covers one write or all writes of an event-loop tick. */
   readonly writeGrouping: "one" | "tick";
   /** Whether the store is disposable; see EngineOptions.scratch. */
   readonly scratch?: boolean | undefined;

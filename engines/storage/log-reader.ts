@@ -51,7 +51,10 @@ export class LogReader extends FollowingReader<LogUpdate> {
   readonly #files: (OpenFile | undefined)[] = [];
   readonly #tails = new TailParts();
   readonly #pool = new ReadPool();
-  /** The words `a`, `b` and `c` of the entry that is being read (entry-arena.ts). */
+  /**
+   * The words of the index entry that is being read (entry-arena.ts): `a` is the file slot, `b` the
+   * record offset, and `c` the value length.
+   */
   readonly #words = new Uint32Array(3);
 
   constructor(name: string, handle: EngineHandle, owner: OwnerLink, offsetUnitBytes: number) {
@@ -60,6 +63,10 @@ export class LogReader extends FollowingReader<LogUpdate> {
     this.#offsetUnitBytes = offsetUnitBytes;
   }
 
+  /**
+   * A `tail` update adds a shared buffer of recent log records; `tailEnd` drops a file's oldest
+   * buffer.
+   */
   protected applyUpdate(update: LogUpdate): void {
     if (update.kind === "file") this.#applyFileUpdate(update);
     else if (update.kind === "tail") this.#tails.add(update.part);

@@ -60,6 +60,8 @@ export class LogWriter {
   #groupStart = 0;
   /**
    * The end offset covered by the last sync. Reset to 0 once a sync mark has been appended for it.
+   * A sync mark is a record that stores this offset, so that recovery can distinguish corruption
+   * from a torn tail (log-file.ts).
    */
   #markOffset = 0;
   readonly #groups = new CommitGroups();
@@ -300,7 +302,7 @@ export class LogWriter {
     const file = this.#file;
     assert(file !== undefined, "switchTo must be called before the log is written");
     assert(this.#failure === undefined, "I1: nothing is written after a permanent failure");
-    buffer.seal();
+    buffer.addChecksums();
     try {
       file.writeSync(buffer.records.bytes, buffer.written, length, buffer.start + buffer.written);
     } catch (cause) {
@@ -502,7 +504,7 @@ class LogBuffer {
   }
 
   /** Computes the checksums of the records that are about to be written (I5). */
-  seal(): void {
+  addChecksums(): void {
     if (!this.#updatesInPlace) return;
     const { records, written, used, fileId, start } = this;
     sealRecords(records, written, used, this.#updatedFrom, fileId, start);

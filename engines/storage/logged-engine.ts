@@ -56,9 +56,13 @@ const EMPTY = new Uint8Array(0);
 export abstract class LoggedEngine implements Engine {
   abstract readonly name: string;
   readonly supports: Capabilities = LOGGED_CAPABILITIES;
+  /** Reads see a write as soon as it is made, even before it is acknowledged. */
   readonly showsWrites = true;
   readonly durability: Durability;
   protected readonly options: EngineOptions;
+  /**
+   * The index, with snapshots and rollback. Its `read` leaves an entry's words in `a`, `b` and `c`.
+   */
   protected readonly versions = new VersionedIndex();
   protected readonly writer: LogWriter;
   readonly #lock: FolderLock;
@@ -222,6 +226,7 @@ export abstract class LoggedEngine implements Engine {
   share(): EngineHandle {
     this.assertOpen();
     if (this.#owned === undefined) {
+      // Sends the current index and files to a thread that has just attached.
       const describe = (publish: (update: unknown) => void): void => {
         this.versions.index.publishAll(publish);
         this.publishFiles(publish);
@@ -234,6 +239,7 @@ export abstract class LoggedEngine implements Engine {
     return this.#owned.handle;
   }
 
+  /** Applies the writes that other threads have submitted, each as a separate write. */
   readonly #writeEach = (writes: WriteBatch) => {
     this.#prefetchBatch(writes, 0);
     return writeEach(this, writes);

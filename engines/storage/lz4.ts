@@ -60,6 +60,7 @@ interface Lz4 {
 const [FROM, FROM_END, TO] = [0, 1, 2];
 const [LENGTH, SOURCE, STOP] = [4, 5, 6];
 
+/** Returns code that copies from SOURCE to TO in steps of `bytes`, until TO reaches STOP. */
 const copy = (load: Code, store: Code, bytes: number): Code =>
   doWhileLoop(
     [get(TO), get(SOURCE), load, store, addToLocal(TO, int(bytes)), addToLocal(SOURCE, int(bytes))],

@@ -19,7 +19,7 @@ import { describeNodeRequirement } from "./node-version.ts";
 import { findPlatformProblem } from "./platform.ts";
 import { cachedFilesMax } from "./process-limits.ts";
 
-// The clock is only read here.
+// No other file reads the system's clocks directly.
 //
 // A reading is the number of nanoseconds since the process started, as a double. `performance.now`,
 // bound once, is the cheapest of Node's monotonic clocks (measured on Node 26: 40 ns, against 45
@@ -122,18 +122,19 @@ class NodeFile implements File {
   }
 
   syncSync(): void {
-    this.#trimUnsynced();
+    this.#trimBeforeSync();
     fs.fdatasyncSync(this.#fd);
   }
 
   async sync(): Promise<void> {
-    this.#trimUnsynced();
+    this.#trimBeforeSync();
     return new Promise((resolve, reject) => {
       fs.fdatasync(this.#fd, (error) => (error ? reject(error) : resolve()));
     });
   }
 
-  #trimUnsynced(): void {
+  /** Removes preallocated space before a sync, unless every append is synced (`ZeroedTail`). */
+  #trimBeforeSync(): void {
     if (this.#tail instanceof MappedTail) this.#tail.trim();
   }
 

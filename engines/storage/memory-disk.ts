@@ -208,6 +208,7 @@ interface MountDeps {
 // The FileSystem of one process on the disk, with its open files.
 
 class MemoryMount implements FileSystem {
+  /** The disk's state and hooks, which the open files use too. */
   readonly parts: MountDeps;
   readonly #locked = new Set<string>();
   state: "on" | "crashed" | "off" = "on";

@@ -37,6 +37,7 @@ export interface FailureOptions {
 }
 
 interface PlannedFailure {
+  /** The failure happens at this many counted operations from now. */
   left: number;
   readonly only: DiskOperation | undefined;
   readonly fault: DiskFault;

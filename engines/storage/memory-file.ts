@@ -143,7 +143,10 @@ export class MemoryFile {
     this.#lostSizeBytes = sizeBytes;
   }
 
-  /** Simulates a power failure. Without `random`, only durable data survives. */
+  /**
+   * Simulates a power failure. Without `random`, only durable data survives. `stale` is the content
+   * of a removed file, which may reappear in unsynced sectors.
+   */
   losePower(random?: RandomLike, stale: Uint8Array = NO_BYTES): void {
     const pages = [
       ...new Set([...this.#listChangedPages(this.#versions.length), ...this.#lost.keys()]),
@@ -248,6 +251,7 @@ export class MemoryFile {
     stale: Uint8Array,
   ): number {
     // Vary the severity: a failure may lose little, nearly everything, or all after some point.
+    // Each sector survives with a probability of `keptQuarters` / 4.
     const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const sectors = pages.length * (PAGE_BYTES / SECTOR_BYTES);
     let sectorsLeft = random?.nextBelow(4) === 0 ? random.nextBelow(sectors + 1) : sectors;

@@ -122,6 +122,7 @@ export class MemoryNames {
 
   /** Simulates a power failure. Without `random`, only durable names survive. */
   losePower(random?: RandomLike): void {
+    // Each pending change survives with a probability of `keptQuarters` / 4.
     const keptQuarters = random === undefined ? 0 : random.nextBelow(5);
     const lost = new Set<string>();
     for (const change of this.#pending) {

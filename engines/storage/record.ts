@@ -3,7 +3,8 @@
 //
 //   record   := checksum: u32      XXH32 of the rest, padding included, seeded with file and offset
 //               kind: u8           1 put, 2 delete, 3 sync mark
-//               flags: u8          bit 0: the batch continues in the next record keyLength: u16
+//               flags: u8          bit 0: the batch continues in the next record
+//               keyLength: u16
 //               valueLength: u32
 //               sequence: u64      low word first; counts the writes of the store from 1
 //               key, value, zeros to a multiple of 4
@@ -12,8 +13,7 @@
 // file and offset, so a misplaced block or a renamed file fails verification.
 //
 // A sync mark's sequence field holds an offset: a sync that covered the file up to there had
-// completed before the mark was written. To "seal" a record means to compute and store its
-// checksum.
+// completed before the mark was written.
 
 import assert from "node:assert";
 import { endianness } from "node:os";
@@ -182,7 +182,10 @@ export function sealRecord(
   );
 }
 
-/** Replaces the value (same length) and sequence number of the unsealed record at `at`. */
+/**
+ * Replaces the value (same length) and sequence number of the record at `at`, which has no checksum
+ * yet.
+ */
 export function replaceUnsealed(
   { bytes, words }: RecordBuffer,
   at: number,
@@ -196,8 +199,9 @@ export function replaceUnsealed(
 }
 
 /**
- * Seals all records of the buffer from `from` to `to`. Those from `chainFrom` on become one batch,
- * which recovery accepts or drops atomically. `base` is the file offset of the buffer's start.
+ * Stores the checksums of all records of the buffer from `from` to `to`. Those from `chainFrom` on
+ * become one batch, which recovery accepts or drops atomically. `base` is the file offset of the
+ * buffer's start.
  */
 export function sealRecords(
   buffer: RecordBuffer,

@@ -17,7 +17,8 @@ const LOW = 1;
 const ID = 2;
 const ROW_LENGTH = 3;
 /**
- * Many rows take three passes, whose counters fit in the L1 cache. Few rows take four cheaper ones.
+ * The bits per radix digit. A range of at least `MANY_ROWS` rows takes three passes, whose counters
+ * fit in the L1 cache. A shorter range takes four cheaper passes.
  */
 const DIGIT_BITS = { many: 11, few: 8 };
 const MANY_ROWS = 4096;

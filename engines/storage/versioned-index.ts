@@ -41,7 +41,10 @@ export class IndexSnapshot implements Snapshot {
   }
 }
 
-/** Called for each undone change, with the words before and after the undo. */
+/**
+ * Called for each undone change, with the words that are undone and the old words that replace
+ * them.
+ */
 export type RollbackVisitor = (
   id: number,
   a: number,

@@ -42,13 +42,13 @@ function write(bytes: Uint8Array, at: number): void {
   memory.set(bytes, at);
 }
 
-/** Returns 0 to 2^32 - 1. @param seed any 32 bits */
+/** Returns the XXH32 hash, from 0 to 2^32 - 1. `seed` may be any 32 bits. */
 export function hash32(bytes: Uint8Array, seed: number): number {
   write(bytes, 0);
   return xxh32(0, bytes.length, seed) >>> 0;
 }
 
-/** Returns the 64 bits as a signed integer. */
+/** Returns the XXH64 hash as a signed integer. */
 export function hash64(bytes: Uint8Array, seed: bigint): bigint {
   write(bytes, 0);
   return xxh64(0, bytes.length, seed);

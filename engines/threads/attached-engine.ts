@@ -95,8 +95,8 @@ class AttachedEngine implements Engine {
   readonly #readsManyBySnapshot: boolean;
   #closing: Promise<void> | undefined;
 
-  constructor({ handle, local, owner, writer, ...parts }: AttachedEngineDeps) {
-    this.#readsManyBySnapshot = parts.readsManyBySnapshot === true;
+  constructor({ handle, local, owner, writer, ...options }: AttachedEngineDeps) {
+    this.#readsManyBySnapshot = options.readsManyBySnapshot === true;
     this.name = local.name;
     this.supports = { ...local.supports, compact: false, verify: false, checkpoint: false };
     this.durability = handle.options.durability;
@@ -205,8 +205,8 @@ class AttachedEngine implements Engine {
 }
 
 // The channel to the owner. Writes made in one event-loop tick share one promise, as they would
-// share a commit. They use the mailbox if no other request is pending. While the mailbox is in use,
-// later writes are buffered.
+// share a commit. If no other request is pending, they go through the mailbox, a buffer in shared
+// memory that the owner polls (mailbox.ts). While the mailbox is in use, later writes are buffered.
 
 type PendingRequest = PromiseWithResolvers<OwnerResponse>;
 

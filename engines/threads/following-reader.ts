@@ -37,6 +37,7 @@ export abstract class FollowingReader<Update> {
   readonly name: string;
   readonly supports: Capabilities;
   readonly #owner: OwnerLink;
+  /** Counters shared with the owner: its published updates, and a seqlock version (`Control`). */
   readonly #control: Int32Array;
   #updatesSeen = -1;
   #changesSeen = -1;

@@ -1,9 +1,14 @@
-// Passes an attached thread's writes to the engine's owner through shared memory. An owner that is
-// busy with its own writes only receives messages on the next event-loop tick, which may be
-// milliseconds away. In contrast, it can poll a mailbox before each commit, at the cost of one
-// atomic load.
+// Passes an attached thread's writes to the engine's owner (the thread that opened it) through
+// shared memory. An owner that is busy with its own writes only receives messages on the next
+// event-loop tick, which may be milliseconds away. In contrast, it can poll a mailbox before each
+// commit, at the cost of one atomic load.
 //
 //   mailbox := posted acknowledged endCount byteCount ends bytes
+//
+// `posted` and `acknowledged` are the sequence numbers of the last batch that was posted and that
+// was acknowledged. `bytes` holds the keys and values of the batch, and `ends` three numbers per
+// write that delimit them (`PackedBatch`). `byteCount` and `endCount` are the lengths of these two
+// arrays.
 //
 // Invariants:
 //  I1. A mailbox holds one batch, which is complete before `posted` is incremented. So a thread

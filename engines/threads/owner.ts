@@ -93,7 +93,10 @@ interface OwnedEngineOptions {
   readonly writeEach?: (writes: WriteBatch) => MaybePromise<void>;
 }
 
-/** Longer than a message round trip, even if the other thread has to be woken up. */
+/**
+ * The maximum time that `gather` waits: longer than a message round trip, even if the other thread
+ * has to be woken up.
+ */
 const GATHER_NS = 1e6;
 
 const ownedEngines = new Map<number, OwnedEngine>();
@@ -120,7 +123,7 @@ export class OwnedEngine {
   constructor(
     engine: Engine,
     options: EngineOptions,
-    { native, ...parts }: OwnedEngineOptions = {},
+    { native, ...callbacks }: OwnedEngineOptions = {},
   ) {
     const { fileSystem, dir, durability, cacheBytes, writeGrouping, settings, scratch } = options;
     if (fileSystem !== nodeFileSystem) {
@@ -128,10 +131,10 @@ export class OwnedEngine {
       throw new EngineError("ENGINE_UNSUPPORTED", message);
     }
     this.#engine = engine;
-    this.#describe = parts.describe;
-    this.#onThreads = parts.onThreads;
-    this.#onHot = parts.onHot;
-    this.#writeEach = parts.writeEach ?? ((writes) => writeEach(engine, writes));
+    this.#describe = callbacks.describe;
+    this.#onThreads = callbacks.onThreads;
+    this.#onHot = callbacks.onHot;
+    this.#writeEach = callbacks.writeEach ?? ((writes) => writeEach(engine, writes));
     this.handle = {
       process: process.pid,
       thread: threadId,
@@ -237,11 +240,11 @@ class Session {
   /** Holds the writes from the mailbox until they are acknowledged. */
   readonly #posted = new WriteBatch();
 
-  constructor(port: MessagePort, mailbox: Mailbox, parts: SessionDeps) {
+  constructor(port: MessagePort, mailbox: Mailbox, deps: SessionDeps) {
     this.port = port;
     this.#mailbox = mailbox;
-    this.#engine = parts.engine;
-    this.#deps = parts;
+    this.#engine = deps.engine;
+    this.#deps = deps;
     // Watch the mailbox too, because an idle owner has no commits at which it would poll.
     void mailbox.watch(() => this.collect());
   }

@@ -110,6 +110,8 @@ class StoreCheck {
     }
     const isIntact = this.#problems.length === 0;
     const { fileSystem, dir } = this.#options;
+    // Only hashlog has optional files: a hint file (key index) per segment, and `LIVE_NAME`, which
+    // lists the live keys at a clean close.
     const side = this.#isHashlog
       ? checkHintFiles(fileSystem, dir, isIntact ? listed : undefined)
       : { problems: [], keys: undefined };
@@ -191,6 +193,7 @@ class StoreCheck {
     // A hint file (a segment's key index) is only published after the part that it covers is
     // synced.
     const mayHaveHint = this.#isHashlog && entry.sizeBytes === undefined;
+    // The length that is known to have been synced: invalid bytes before it are not a torn tail.
     const provenBytes =
       entry.sizeBytes ?? (mayHaveHint ? (readHintCoveredBytes(fileSystem, dir, id) ?? 0) : 0);
     const scan = {

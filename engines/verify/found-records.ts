@@ -72,6 +72,7 @@ export interface KeyRange {
   readonly from: Uint8Array | undefined;
   /** Inclusive; undefined for no bound. */
   readonly to: Uint8Array | undefined;
+  /** Returns false if the table's filter rules the key out. */
   readonly mayHold: (key: Uint8Array) => boolean;
 }
 
@@ -222,6 +223,7 @@ class LogSalvager {
     const hinted = () => readHintCoveredBytes(this.#fileSystem, path.dirname(filePath), id) ?? 0;
     return unlessDamaged(() => {
       const durability = readLogHeader(this.#opened, id);
+      // The length that is known to have been synced: invalid bytes before it are not a torn tail.
       const provenBytes = sizeBytes ?? hinted();
       const scan = { file: this.#opened, fileId: id, from: LOG_HEADER_BYTES, durability };
       const bootId = getBootId(this.#fileSystem);

@@ -41,7 +41,10 @@ export interface Loss {
   readonly to?: Uint8Array;
 }
 
-/** Values that may be stale, because this gap or an older one contains unidentified keys. */
+/**
+ * The values that may be stale because the gap at `file` and `offset`, or an older gap, contains
+ * unidentified keys.
+ */
 export interface Suspects {
   readonly file: string;
   readonly offset: number;
@@ -151,7 +154,10 @@ export class Losses {
     return unknown !== undefined && !record.mayBeStale && isOlder(record, unknown);
   }
 
-  /** Returns the values that may be stale. Call it after `checkKey` has run for all keys. */
+  /**
+   * Returns the values that may be stale: `older` lists the keys that a gap is known to affect, and
+   * `suspects` counts the values of step 3. Call it after `checkKey` has run for all keys.
+   */
   listStale(): { readonly older: KeyList; readonly suspects: Suspects | undefined } {
     const older = new BoundedKeyList(this.#budget);
     let count = 0;

@@ -14,6 +14,7 @@ const TWO_POW_32 = 0x1_0000_0000;
 const STALE_FLAG = 0x8000_0000;
 const RANK_MAX = 2 ** 22 - 2;
 
+/** Whether the record is a put, a delete, or a put that `take` has already selected. */
 const State = { value: 1, delete: 2, taken: 3 } as const;
 
 export interface NewestRecord {

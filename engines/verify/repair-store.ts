@@ -4,7 +4,8 @@
 //  1. Identify the engine from the marker file or, if that is damaged, from the file names.
 //  2. Read all files (found-records.ts), and track the newest record of each key. If part of a
 //     table is lost, the value files of `lsm` may still have its values.
-//  3. Determine which keys the gaps make lost or possibly stale (losses.ts).
+//  3. Determine which keys are lost or possibly stale because of the gaps, which are the unreadable
+//     parts of files (losses.ts).
 //  4. Read all files again, and write the newest records through the engine itself. So the new
 //     store is consistent, and durable once it is closed.
 //
@@ -43,6 +44,7 @@ export interface RepairedStore {
   readonly losses: readonly Loss[];
   /** Keys whose salvaged value may be stale: a later update or delete may have been lost. */
   readonly older: KeyList;
+  /** Counts further values that may be stale, because a newer gap holds unidentified keys. */
   readonly suspects: Suspects | undefined;
   readonly notes: readonly RepairNote[];
 }
@@ -202,7 +204,9 @@ class StoreRepair {
   }
 
   /**
-   * Returns `before` for a gap in a table, or in a snapshot file, whose keys are in no other one.
+   * Returns `LocatedGap.before` for a gap in a table or a snapshot file: among files of the same
+   * rank, records below this sequence number are older than the gap. The result is 0 if no other
+   * file of that rank can hold the same keys.
    */
   #computeSequenceBound({ name }: StoreFile, { newestSequence }: Gap): number {
     if (this.#isManifestKnown || name.endsWith(".snap")) return 0;

@@ -2,7 +2,8 @@
 // Nothing in the folder is changed.
 //
 // All files are read twice (found-records.ts): first for the newest record of each key, then for
-// the values. Deleted keys are not returned.
+// the values. Deleted keys are not returned. The `rank` of a file orders the files by age: lower is
+// newer.
 //
 // If the newest record of a key is damaged, an older one is returned instead, even if the key was
 // deleted since. The caller must be able to detect this, for example from the causal history of

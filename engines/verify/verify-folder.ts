@@ -104,6 +104,7 @@ export async function verifyFolder(options: VerifyFolderOptions): Promise<Folder
         `${dir} was opened while it was being checked; close the store and retry`,
       );
     }
+    // `sideProblems` is damage in optional files that only speed up opening, such as hint files.
     const { sideProblems, ...found } = report;
     const problems = [
       ...found.problems.map((problem) => ({ ...problem, cure: ADVICE })),
@@ -229,7 +230,7 @@ function describeRecoveryChange(
 
 function describeUnreadFiles(coverage: Coverage, notes: readonly FolderNote[]): FolderNote[] {
   return coverage
-    .unread()
+    .listUnread()
     .filter(({ file }) => !notes.some((note) => path.resolve(note.file) === file))
     .map(({ file, bytes, isEntirelyUnread }) => ({
       file,
@@ -283,7 +284,7 @@ class Coverage {
   /**
    * Lists the files with unread blocks, the approximate unread bytes, and whether all are unread.
    */
-  unread(): {
+  listUnread(): {
     readonly file: string;
     readonly bytes: number;
     readonly isEntirelyUnread: boolean;
