@@ -120,6 +120,8 @@ test("child processes use huge pages, unless the user has disabled them", () => 
   expect(getTunables("glibc.malloc.check=3")).toBe("glibc.malloc.check=3:glibc.malloc.hugetlb=1");
 });
 
+// Lateness is how long after its scheduled time an open-loop load generator sends a request.
+// `workLateness` is the part that the generator's own work causes, rather than a late wake-up.
 describe("lateness", () => {
   const createResponseTimes = (p99: number) => ({ mean: 1, p50: 1, p95: 1, p99, p999: 1, max: 1 });
   const createHistogram = (value: number) => {
@@ -152,7 +154,7 @@ describe("lateness", () => {
     );
   });
 
-  test("from a late wake-up only adds a note, but from the generator's work invalidates", () => {
+  test("only adds a note if caused by late wake-ups, but invalidates if caused by work", () => {
     const evaluate = (work: number) =>
       evaluateLateness(createLateness(2e6, work), createResponseTimes(5e6));
     expect(evaluate(490_000)).toMatchObject({ invalid: false, note: expect.any(String) });

@@ -8,6 +8,8 @@ import { Outcome } from "../../../bench/measure/target.ts";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { OperationKind } from "../../../workloads/workload.ts";
 
+// The last three arguments of `record` are the times at which the operation was due, was sent and
+// completed, in nanoseconds.
 function createRecorder(options: Partial<RecorderOptions>) {
   return new Recorder({
     latency: true,
@@ -112,7 +114,7 @@ test("an interval of zero length is not recorded", () => {
   expect(recorder.finish(1e9).intervals).toHaveLength(1);
 });
 
-test("service time counts from sending; response time and the total from the due time", () => {
+test("service time starts at sending; response and overall latency at the due time", () => {
   const recorder = createRecorder({ openLoop: true });
   recorder.record(OperationKind.update, Outcome.ok, 1000, 4000, 4500);
   const { perOperation, latencyNs, intervals } = recorder.finish(5000);
@@ -192,7 +194,7 @@ test("with latencies disabled, there are counts but no histograms", () => {
   expect(intervals[0]!.latencyNs).toBeUndefined();
 });
 
-test("a status covers the operations since the previous status", () => {
+test("a status report covers the operations since the previous one", () => {
   const options = { latency: true, openLoop: false, startNs: 0, notFoundFails: true, status: true };
   const recorder = new Recorder(options);
   recorder.record(OperationKind.read, Outcome.ok, 0, 0, 100);

@@ -35,7 +35,7 @@ async function getDurabilityNote(
   return makeRow(await createRowMetadata(name, durability), OUTCOME, platform).durabilityNote;
 }
 
-test("a lost agent still counts among the load generators", async () => {
+test("a disconnected agent still counts among the load generators", async () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
   const metadata = await createRowMetadata("memory", "os");
   const row = makeRow(metadata, { ...OUTCOME, generators, lostAgents: ["b:1"] });

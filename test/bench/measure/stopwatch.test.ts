@@ -1,4 +1,5 @@
-// Goal: a row is invalid if, and only if, its clock disagrees with an independent clock.
+// Goal: a result row is marked invalid if, and only if, the clock of its measurement disagrees with
+// an independent clock.
 
 import { describe, expect, test } from "vitest";
 import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
@@ -15,6 +16,7 @@ const workload = createWorkloadByName("workloadc", { ...sizes, properties: {} })
 const phase = {
   workload,
   phase: "run",
+  // The load model: a closed or an open loop.
   offer: { kind: "closed" },
   clients: 4,
   operations: 1000,

@@ -17,6 +17,8 @@ import { makeRow } from "../../reports/fixture.ts";
 // the mean extra space.
 describe("the worked example", () => {
   const ratio = 8;
+  // `trigger` is the number of similar sorted runs that are merged into one. `pushedDownBytes` is
+  // how much one merge of level 0 moves into the next level.
   const flush = { flushBytes: 1, trigger: ratio };
 
   test("leveling: a memtable is merged directly into level 1, without a flush", () => {
@@ -26,7 +28,7 @@ describe("the worked example", () => {
     expect(predictSpaceAmplification(shape)).toBeCloseTo(1.059, 2);
   });
 
-  test("lazy leveling: 8 runs of 8 memtables are merged into the last level", () => {
+  test("lazy leveling: 8 sorted runs of 8 memtables are merged into the last level", () => {
     const shape = { ...flush, pushedDownBytes: 64, levelBytes: [512] };
     expect(predictWriteAmplification(shape)).toBeCloseTo(10.2, 0);
     expect(predictSpaceAmplification(shape)).toBeCloseTo(1.061, 2);
@@ -86,7 +88,7 @@ describe("a benchmark run", () => {
     expect(lazy.spaceAmplification, "compressed").toBeUndefined();
   });
 
-  test("gets its filter's false read rate, or none if filter sizes vary by sorted run", () => {
+  test("gets a false positive rate, unless filter sizes vary by sorted run", () => {
     const predictFalseReads = (settings: Row["engineSettings"]) => {
       return predictTree(createOverwrittenRow(settings, [0, 20, 200]), true).falseReads;
     };

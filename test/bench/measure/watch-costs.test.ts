@@ -1,5 +1,5 @@
-// Tests which part of a run a row's costs cover, using a store in which each operation takes 1 ms
-// of CPU time and writes one page.
+// Tests which part of a run is covered by the resource costs (CPU time, I/O and memory) that a
+// `Watch` records. Each operation of the test store takes 1 ms of CPU time and writes one page.
 
 import { expect, test } from "vitest";
 import { runBatchPass, runCompaction, runScanPass } from "../../../bench/measure/passes.ts";
@@ -46,6 +46,7 @@ function runWatchedPhase(
     engine,
     workload,
     phase: "run",
+    // The load model: a closed or an open loop.
     offer: { kind: "closed" },
     clients: 1,
     operations: 100,
@@ -119,7 +120,7 @@ test("a run that ends during its warm-up has zero costs", async () => {
   }
 });
 
-test("scans, batches and compactions have costs", async () => {
+test("costs are recorded for scans, batches and compactions", async () => {
   const { time, watch, engine } = createCostlyStore();
   for (let i = 0; i < 10; i++) engine.put(Uint8Array.of(i), Uint8Array.of(i));
   const { signal } = new AbortController();
@@ -137,7 +138,7 @@ test("scans, batches and compactions have costs", async () => {
   expect(await measureCosts(runCompaction(common))).toMatchObject({ cpuNs: MS });
 });
 
-test("a store in other, unknown processes has no costs", async () => {
+test("no costs are recorded for a store that runs in other, unmonitored processes", async () => {
   const store = createCostlyStore();
   const engine: Engine & { isElsewhere?: true } = store.engine;
   engine.isElsewhere = true;

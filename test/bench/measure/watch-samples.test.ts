@@ -32,14 +32,14 @@ describe("SampleSeries", () => {
       return stats;
     };
     series.begin(read);
-    for (let beat = 1; beat <= seconds * 10; beat++) {
+    for (let tick = 1; tick <= seconds * 10; tick++) {
       time.spend(100 * MS);
       if (series.isDue(time.now())) series.take(time.now(), read);
     }
     return { ...series.end(), reads };
   }
 
-  test("samples at the start and every second, keeping numbers and the sums of parts", () => {
+  test("samples at the start and every second, keeping numbers and summing breakdowns", () => {
     const { samples, reads } = runSampling(5);
     expect(samples.map(({ atMs }) => atMs)).toEqual([0, 1000, 2000, 3000, 4000, 5000]);
     expect(samples[1]!.stats).toEqual({
@@ -86,9 +86,9 @@ describe("SampleSeries", () => {
       return stats;
     };
     series.begin(read);
-    for (let beat = 1; beat <= 50; beat++) {
+    for (let tick = 1; tick <= 50; tick++) {
       time.spend(100 * MS);
-      costNs = beat === 20 ? 300 * MS : 0;
+      costNs = tick === 20 ? 300 * MS : 0;
       if (series.isDue(time.now())) series.take(time.now(), read);
     }
     const gaps = series.end().samples.slice(1);

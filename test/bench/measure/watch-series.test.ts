@@ -22,16 +22,17 @@ function createEndEvent(
   return { kind, phase: "end", id, ...(bytes === undefined ? {} : { bytes }) };
 }
 
+// A row is the measurement of one benchmark, from `beginRow` to `endRow`.
 describe("EventLog", () => {
   function setUp() {
     const time = new VirtualTime(0);
     const log = new EventLog(time);
     const emit = log.listen();
-    return { time, log, say: emit };
+    return { time, log, emit };
   }
 
   test("pairs begin and end events, with times relative to the start of the row", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     time.spend(500 * MS);
     log.beginRow(time.now());
     time.spend(10 * MS);
@@ -53,7 +54,7 @@ describe("EventLog", () => {
   });
 
   test("includes events that began before the row or were unfinished at its end", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     emit(createBeginEvent(1));
     time.spend(30 * MS);
     log.beginRow(time.now());
@@ -74,7 +75,7 @@ describe("EventLog", () => {
   });
 
   test("keeps no events from between rows", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     log.beginRow(time.now());
     log.endRow();
     emit(createBeginEvent(1));
@@ -84,7 +85,7 @@ describe("EventLog", () => {
   });
 
   test("ignores a replaced engine's listener, and discards its unfinished events", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     log.beginRow(time.now());
     emit(createBeginEvent(1));
     const emitFromNewEngine = log.listen();
@@ -98,7 +99,7 @@ describe("EventLog", () => {
   });
 
   test("merges 100,000 events into a bounded number without losing any", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     log.beginRow(time.now());
     for (let id = 0; id < 100_000; id++) {
       emit(createBeginEvent(id, "stall"));
@@ -119,7 +120,7 @@ describe("EventLog", () => {
   });
 
   test("drops and counts events that never end, so that memory stays bounded", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     log.beginRow(time.now());
     for (let id = 0; id < 5000; id++) emit(createBeginEvent(id));
     const { events, dropped } = log.endRow();
@@ -128,7 +129,7 @@ describe("EventLog", () => {
   });
 
   test("drops and counts an end event that has no begin event", () => {
-    const { time, log, say: emit } = setUp();
+    const { time, log, emit } = setUp();
     log.beginRow(time.now());
     emit(createEndEvent(77));
     expect(log.endRow()).toEqual({ events: [], dropped: 1 });

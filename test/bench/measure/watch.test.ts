@@ -49,6 +49,7 @@ async function runWatchedLoad(records: number, onState?: (state: LiveState) => v
     engine: createEmittingEngine(time, watch.createEventListener()),
     workload: createWorkload(records),
     phase: "load",
+    // The load model: a closed or an open loop.
     offer: { kind: "closed" },
     clients: 1,
     operations: 0,
@@ -64,7 +65,7 @@ async function runWatchedLoad(records: number, onState?: (state: LiveState) => v
   return { outcome, time, watch, options };
 }
 
-describe("a phase with a Watch", () => {
+describe("a phase that a Watch monitors", () => {
   test("has events and samples on the same clock as its intervals", async () => {
     const { outcome } = await runWatchedLoad(3000);
     const { events, samples, samplingMs, eventsDropped } = outcome.watched!;
@@ -150,6 +151,6 @@ describe("a phase with a Watch", () => {
     const watch = new Watch(time);
     watch.begin(new MapEngine({ promises: false }).asEngine());
     expect(watch.end()).toEqual({});
-    expect(watch.end(), "no row is in progress").toEqual({});
+    expect(watch.end(), "no measurement is in progress").toEqual({});
   });
 });

@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
 import { planYamlLines } from "./plans.ts";
 
+// Each case has the lines of an experiment file, and the start of the expected error, with its
+// position as line:column. The `target` says where a run executes: `engine` (a standalone engine),
+// `sim` (a simulated cluster), `process` (a cluster in one process), `processes` (one process per
+// node), `remote` (a running cluster), `store` (an external database) or `computed` (a model).
+
 const WORKLOAD_A = "workload: workloada";
 const SIM = "target: sim";
 
@@ -298,7 +303,8 @@ test.each<[string[], string]>([
     [WORKLOAD_A, "faults: [{kind: command, run: [x], at: 1s, for: 1s}]"],
     "2:49: a command fault with a duration requires `undo`; add `undo`, or remove `for`",
   ],
-  // Parts: the error points to where the setting was written.
+  // `parts` holds named sub-experiments, which inherit the top-level settings. The error points to
+  // where the setting was written.
   [["parts: {}"], "1:8: `parts` is empty; add a part, or remove the setting"],
   [["parts:", "  a: {engine: lsm}"], '2:6: setting "workload" is missing'],
   [[WORKLOAD_A, "consistency: {r: 4, w: 1}", "parts: {a: {target: sim}}"], "2:18: R 4 exceeds N 3"],

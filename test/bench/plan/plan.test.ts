@@ -5,6 +5,10 @@ import { expect, test } from "vitest";
 import { parseExperiment } from "../../../bench/spec/experiment-file.ts";
 import { planYamlLines } from "./plans.ts";
 
+// Tests how an experiment file is expanded into runs. A run's `factors` are the settings that vary
+// between runs, and `offer` is its load model. `leftOut` has the reasons for skipped combinations.
+// The target `process` is a cluster in one process, and `processes` has one process per node.
+
 const WORKLOAD_A = "workload: workloada";
 const MIB = 2 ** 20;
 const SWEEP_LINES = ["repeat: 3", WORKLOAD_A, "consistency: {r: [1, 2, 3], w: [1, 2, 3]}"];
@@ -38,7 +42,7 @@ test("a one-line file plans one run of a standalone engine, with all defaults", 
   ]);
 });
 
-test("a computed run has no store, and cannot be redirected to another database", async () => {
+test("a run that only evaluates a model has no store, and cannot be given one", async () => {
   const file = "placement: {strategy: random-tokens, tokens: [4, 16]}";
   const { runs } = await planYamlLines(file);
   expect(runs.map(({ factors }) => factors.tokens).toSorted()).toEqual([16, 4]);
@@ -220,7 +224,7 @@ test("equivalent combinations run only once", async () => {
   expect((await planYamlLines("workload: [workloada, workloada]")).runs.length).toBe(1);
 });
 
-test("a setting that only some entries have becomes a factor", async () => {
+test("a setting that only some items of a list have becomes a factor", async () => {
   const { runs } = await planYamlLines(
     WORKLOAD_A,
     "load: [{clients: 1}, {rate: 500}, {highest: {p99: 5ms, from: 9}}]",
@@ -255,7 +259,7 @@ test("the file's seed determines the order of the runs and a distinct seed for e
   expect(others.map(({ seed }) => seed)).not.toEqual(runs.map(({ seed }) => seed));
 });
 
-test("parts are separate experiments in one plan, and inherit top-level settings", async () => {
+test("`parts` are sub-experiments of one plan, and inherit top-level settings", async () => {
   const { runs } = await planYamlLines(
     WORKLOAD_A,
     "repeat: 2",
@@ -298,7 +302,7 @@ test("a run across data centres is serialised as in existing journals", async ()
   expect(plan.runs.map((plannedRun) => JSON.stringify(plannedRun))).toEqual([run]);
 });
 
-test("identical entries with different names are separate runs", async () => {
+test("identical list items with different `as` names are separate runs", async () => {
   const stores = await planYamlLines(
     WORKLOAD_A,
     "store: [{start: redis, as: one}, {start: redis, as: other}]",
@@ -311,7 +315,7 @@ test("identical entries with different names are separate runs", async () => {
   expect(loads.runs.map(({ factors }) => factors.load).toSorted()).toEqual(["one", "other"]);
 });
 
-test("an entry's name replaces its settings as a factor, unless that is ambiguous", async () => {
+test("an `as` name replaces its item's settings as a factor, unless ambiguous", async () => {
   const listFactorNames = async (load: string) => {
     const { runs } = await planYamlLines(WORKLOAD_A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
     return new Set(runs.flatMap(({ factors }) => Object.keys(factors)));

@@ -1,5 +1,5 @@
-// Plans an experiment from lines of YAML, for engines with fixed capabilities: all of them, except
-// that `lmdb` and `null` are missing some.
+// Plans an experiment from lines of YAML, for a fixed set of engines. Each engine has every
+// capability, except that `lmdb` supports only two durability levels and `null` is not persistent.
 
 import os from "node:os";
 import { planRuns } from "../../../bench/plan/plan.ts";

@@ -54,7 +54,7 @@ test("mistakes in settings that << merges in are reported where they are written
   );
 });
 
-test("the flags of choose are parsed in a file as on the command line", async () => {
+test("options of the `choose` command are parsed in a file as on the command line", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-yaml-"));
   const file = path.join(dir, "choose.yaml");
   try {

@@ -30,7 +30,7 @@ test.skipIf(CHROMIUM === undefined)(
     await page.reload();
     expect(await listLeaders()).toEqual(["lsm"]);
     await page.setViewportSize({ width: 390, height: 800 });
-    for (const name of Object.keys(site.fileCount()).filter((file) => file.endsWith(".html"))) {
+    for (const name of Object.keys(site.readFiles()).filter((file) => file.endsWith(".html"))) {
       await page.goto(toPageUrl(name));
       expect(await page.evaluate("document.documentElement.scrollWidth"), name).toBe(390);
     }

@@ -27,13 +27,17 @@ const CHOICE = {
   pairs: [],
   equal: [],
   undecided: [],
+  // The number of trials per engine.
   starts: 3,
 };
 
 const WRITTEN = { userBytesWritten: 100, bytesWritten: { log: 200, table: 100 } };
 const PAIR: OrderedPair = { faster: "lsm", slower: "lmdb", ratio: 2, ciPercent: [90, 110] };
 
-/** Creates a result of `choose` that is valid, except for the effect of the given fields. */
+/**
+ * Creates a result with a choice (the ranking and recommendation of the `choose` command) that is
+ * valid, except for the effect of the given fields.
+ */
 function createChoiceResult(overrides: Partial<Choice>): Result {
   const rows = Object.entries({ lsm: 200_018, lmdb: 100_009 }).map(([engine, opsPerSec]) => {
     return { engine, opsPerSec };
@@ -125,7 +129,7 @@ test.each<[string, unknown]>([
   expect(fs.existsSync(site.dir)).toBe(false);
 });
 
-test("detects a change to any number in a contribution", async () => {
+test("detects a change to any number in a published result file", async () => {
   const site = new TestSite(newDir());
   const name = `data/${await site.add({ day: 1 }, "--by", "Ada")}.json`;
   const [file, text] = [path.join(site.dir, name), site.read(name)];
@@ -180,6 +184,7 @@ test("a real result is valid, and rerunning its published file counts as a repea
   await cli("run", path.join(site.dir, "data", `${address}.json`), "--out", second);
   const [again] = JSON.parse((await site.run(second, "--json")).out).results;
   const { result } = parsePublished(site.read(`data/${again.address}.json`), "again");
+  // `repeats` is the id of the result that this one reproduces.
   expect(result.repeats).toBe(address);
   expect(site.text(`r/${address}.html`)).toContain(`The repeat ${again.address} by anonymous`);
   expect(site.text("index.html")).toContain("100 % reads");

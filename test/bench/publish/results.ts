@@ -16,6 +16,7 @@ export interface SiteResultOptions {
   readonly version?: string;
   readonly cpuModel?: string;
   readonly benchmark?: string;
+  /** Fields to override in the generated result. */
   readonly over?: Partial<Result>;
 }
 
@@ -67,7 +68,9 @@ export class TestSite {
     return cli("publish", "--to", this.dir, ...args);
   }
 
-  /** Publishes a generated result, and returns its address on the site. */
+  /**
+   * Publishes a generated result, and returns its address: the id that names its files on the site.
+   */
   async add(options: SiteResultOptions, ...flags: string[]): Promise<string> {
     const result = createSiteResult(options);
     const { exit, err } = await this.run(this.save(result), ...flags);
@@ -88,7 +91,7 @@ export class TestSite {
   }
 
   /** Returns the contents of each file by path, except for the build cache `.built.json`. */
-  fileCount(): Record<string, string> {
+  readFiles(): Record<string, string> {
     const found = fs.readdirSync(this.dir, { recursive: true, withFileTypes: true });
     const files = found.filter((entry) => entry.isFile() && entry.name !== ".built.json");
     const names = files.map((entry) =>

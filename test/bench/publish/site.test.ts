@@ -15,21 +15,25 @@ import { newDir } from "../cli/new-dir.ts";
 import { cli } from "../cli/run-cli.ts";
 import { createSiteResult, TestSite } from "./results.ts";
 
+// Tests the static site of published results. A result's address is its id, and its page is in r/.
+// A question page, in q/, collects the results that measure the same workload on one kind of
+// machine. A repeat reruns an earlier result, whose address it stores in `repeats`.
+
 const createSite = () => new TestSite(newDir());
 
 function listQuestionPages(site: TestSite): string[] {
-  return Object.keys(site.fileCount()).filter((name) => name.startsWith("q/"));
+  return Object.keys(site.readFiles()).filter((name) => name.startsWith("q/"));
 }
 
-test("adding a result changes only its pages and the lists, and moves no page", async () => {
+test("adding a result changes only its pages and the lists, and renames no page", async () => {
   const site = createSite();
   await site.add({ day: 1 });
   const [question] = listQuestionPages(site);
   await site.add({ day: 2, cpuModel: "Fast CPU" });
   await site.add({ day: 3, benchmark: "workloadb" });
-  const before = site.fileCount();
+  const before = site.readFiles();
   const address = await site.add({ day: 4, version: "2.0.0" });
-  const after = site.fileCount();
+  const after = site.readFiles();
   expect(Object.keys(after).filter((name) => after[name] !== before[name])).toEqual([
     ...["all.csv", "answers.html", `data/${address}.json`, "index.html"],
     ...[question, `r/${address}.html`, "results.html"],
@@ -38,13 +42,13 @@ test("adding a result changes only its pages and the lists, and moves no page", 
   // The address of a result must stay the same in every release.
   expect(address).toBe("2026-01-04-6c4fc32493");
   await site.run();
-  expect(site.fileCount()).toEqual(after);
+  expect(site.readFiles()).toEqual(after);
 });
 
 test("Git tracks only results and settings, which suffice to rebuild the site", async () => {
   const site = createSite();
   const address = await site.add({ day: 1 });
-  const before = site.fileCount();
+  const before = site.readFiles();
   const git = (...args: string[]) => execFileSync("git", args, { cwd: site.dir, encoding: "utf8" });
   git("init", "-q");
   git("add", ".");
@@ -52,7 +56,7 @@ test("Git tracks only results and settings, which suffice to rebuild the site", 
   git("clean", "-xdfq");
   fs.rmSync(path.join(site.dir, ".git"), { recursive: true });
   await site.run();
-  expect(site.fileCount()).toEqual(before);
+  expect(site.readFiles()).toEqual(before);
 });
 
 test("the index shows each machine's leader, the confidence and the publisher", async () => {
@@ -262,7 +266,7 @@ test.each([
 test("a retitled run is not added again, and one with changed values is rejected", async () => {
   const site = createSite();
   await site.add({ day: 1 });
-  const before = site.fileCount();
+  const before = site.readFiles();
   const renamed = await site.run(site.save(createSiteResult({ day: 1, over: { title: "Mine" } })));
   expect(renamed).toMatchObject({ exit: 0, err: expect.stringContaining("already published") });
   const valid = site.save(createSiteResult({ day: 2 }));
@@ -272,7 +276,7 @@ test("a retitled run is not added again, and one with changed values is rejected
     exit: 1,
     err: expect.stringContaining(`${faster}: the site already has`),
   });
-  expect(site.fileCount()).toEqual(before);
+  expect(site.readFiles()).toEqual(before);
 });
 
 test("untrusted text is escaped in HTML and CSV", async () => {
@@ -294,7 +298,7 @@ test("untrusted text is escaped in HTML and CSV", async () => {
   await site.add({ day: 1, ...named }, "--by", text);
   await site.add({ day: 2, ...named }, "--by", text);
   await site.run("--withdraw", await site.add({ day: 3, ...named }), "--reason", text);
-  for (const [name, page] of Object.entries(site.fileCount())) {
+  for (const [name, page] of Object.entries(site.readFiles())) {
     if (name.endsWith(".html")) expect(page, name).not.toMatch(/<img|<script>/);
   }
   const cells: string[][] = parse(site.read("all.csv"));
@@ -323,12 +327,12 @@ test("the index of a large site is at most 300 kB, and links to the full list", 
   expect(site.read("answers.html").match(/<tr><td>/g)).toHaveLength(901);
 });
 
-test("a directory with foreign pages is left unchanged", async () => {
+test("a directory with pages that ringbench did not write is left unchanged", async () => {
   const site = createSite();
   fs.mkdirSync(site.dir);
   fs.writeFileSync(path.join(site.dir, "index.html"), "mine");
   const { exit } = await site.run(site.save(createSiteResult({ day: 1 })));
-  expect([exit, site.fileCount()]).toEqual([64, { "index.html": "mine" }]);
+  expect([exit, site.readFiles()]).toEqual([64, { "index.html": "mine" }]);
 });
 
 test("an engine that is not built in is marked wherever the site lists it", async () => {
@@ -346,7 +350,7 @@ test("an engine that is not built in is marked wherever the site lists it", asyn
 test("a second publisher is refused while one is writing, and changes nothing", async () => {
   const site = createSite();
   await site.add({ day: 1 });
-  const before = site.fileCount();
+  const before = site.readFiles();
   const second = site.save(createSiteResult({ day: 2 }));
   const ended = new Site(site.dir).update(() =>
     runProgram(".", "publish", second, "--to", site.dir),
@@ -355,7 +359,7 @@ test("a second publisher is refused while one is writing, and changes nothing", 
     exit: 70,
     err: expect.stringContaining("another process is publishing"),
   });
-  expect(site.fileCount()).toEqual(before);
+  expect(site.readFiles()).toEqual(before);
   expect(await site.run(second)).toMatchObject({ exit: 0 });
 });
 

@@ -20,6 +20,10 @@ const RECORDS = Object.entries(RATES).map(([engine, rates]) => ({
   }),
 }));
 const ROWS = RECORDS.flatMap(({ starts }) => starts.map(({ rows }) => rows.get("mix")!));
+/**
+ * A choice is the ranking and recommendation that the `choose` command stores. Its `method` is the
+ * version of the statistical method, and `starts` counts the trials per engine.
+ */
 const CURRENT = buildChoice(RECORDS, { workload: "mix" });
 
 /** The choice that the last release without the `method` field produced from these rates. */

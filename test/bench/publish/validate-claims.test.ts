@@ -6,14 +6,17 @@ import { findClaimContradictions } from "../../../bench/publish/validate-claims.
 import type { EvaluatedClaim } from "../../../reports/model/claims.ts";
 import { makeResult, makeRow } from "../../reports/fixture.ts";
 
-/** One simulated run for each of two entries and two value sizes. */
+/** One simulated run for each of two engines and two value sizes. */
 const ROWS = [10, 20].flatMap((valueBytes) => {
   return Object.entries({ one: 1000 + valueBytes, two: 1000 }).map(([engine, opsPerSec]) => {
     return { ...makeRow(), engine, opsPerSec, target: "sim", factors: { valueBytes } };
   });
 });
 
-/** Verdicts from method version 1 that the current method does not produce. */
+/**
+ * Claims with verdicts from version 1 of the statistical method, which the current version does not
+ * produce.
+ */
 const EARLIER: EvaluatedClaim[] = [
   { claim: "errors > 0", verdict: "holds", measured: 0, interval: [0, 0], unit: "count" },
   { claim: "one opsPerSec > two", verdict: "holds", measured: 1.02, unit: "times" },

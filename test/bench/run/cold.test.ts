@@ -95,7 +95,7 @@ test.skipIf(disk === undefined)("a new file is fully evicted (needs a disk)", ()
 });
 
 const coldTest = test.skipIf(!hasGnuDd());
-coldTest("a cold run reopens the store after it has settled (needs GNU dd)", async () => {
+coldTest("a cold run reopens the store after its compactions end (needs GNU dd)", async () => {
   const { cluster: _, ...engineRun } = createTestRun(createClusterSpec(1, 1), {
     target: "engine",
     engine: "lsm",

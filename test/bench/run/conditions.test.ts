@@ -1,5 +1,5 @@
-// Uses settings that exist only in this test to check that any setting gets from the spec to the
-// row.
+// Uses settings that exist only in this test to check that any setting of an experiment reaches the
+// result row.
 
 import { expect, test } from "vitest";
 import { SILENT_PROGRESS } from "../../../bench/measure/progress.ts";
@@ -10,6 +10,7 @@ import { getLatencyModel } from "../../../bench/staleness/latency-model.ts";
 import { createVirtualTarget } from "../../../bench/targets/virtual-target.ts";
 
 test("workload and load settings without a row field appear in row.conditions", async () => {
+  // A part is one sub-experiment of an experiment file.
   const part = partSchema.parse({
     engine: "memory",
     workload: { name: "workloada", records: 10, operations: 10 },

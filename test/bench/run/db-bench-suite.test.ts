@@ -52,6 +52,7 @@ const SETTINGS: Omit<SuiteSettings, "engine"> = {
   durability: "os",
   clients: 1,
   cacheBytes: 1 << 20,
+  // The load model: a closed or an open loop.
   offer: { kind: "closed" },
   seed: 1,
 };
@@ -100,7 +101,8 @@ openings.openedLevels = [];
 let modelCount = 0;
 
 /**
- * Writes a model engine module that records the durability level of each open. Returns its path.
+ * Writes an engine module that wraps the in-memory reference engine (the "model") and records the
+ * durability level of each open. Returns its path.
  */
 function writeInstrumentedModel(supports: Capabilities): string {
   const file = path.join(modules, `model-${++modelCount}.mjs`);

@@ -7,6 +7,9 @@ import { partSchema } from "../../../bench/spec/table.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { planYamlLines } from "../plan/plans.ts";
 
+// Tests the estimate of how long a plan takes. A probe is a short run that measures an engine's
+// rate for that estimate.
+
 const { signal } = new AbortController();
 const EXPERIMENT_LINES = [
   "engine: [lsm, hashlog, memory]",
@@ -42,8 +45,8 @@ test("engines are not probed for a short plan", async () => {
 
 test("db_bench benchmarks share one probe per durability level", async () => {
   const workload = { name: ["fillsync", "readrandom", "overwrite"], records: 1e7 };
-  const part = partSchema.parse({ engine: "lsm", workload });
-  const [suiteRun] = listSuiteRuns(part);
+  const experiment = partSchema.parse({ engine: "lsm", workload });
+  const [suiteRun] = listSuiteRuns(experiment);
   const { runs } = planSuite(dbBenchSuite, { ...suiteRun!, benchmarks: workload.name, seed: 1 }, 1);
   const probed: string[] = [];
   const execute: ExecuteRun = async ({ durability }) => {

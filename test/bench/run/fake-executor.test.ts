@@ -1,4 +1,5 @@
-// Tests of commands rely on the replacement executors behaving as the real one.
+// Tests of commands replace the executor of trials with a fake or an in-process one. This file
+// checks that both behave like the real executor. A trial is a sequence of runs on one store.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -38,7 +39,7 @@ async function execute(
   const onStoreActivity = (activity: StoreActivity) => void activities.push(activity);
   const rows: Row[] = [];
   for await (const row of executor(trial, { signal, progress, onStoreActivity })) rows.push(row);
-  return { rows, phases, accounts: activities };
+  return { rows, phases, activities };
 }
 
 /** These fields are reported by the engine itself, or depend on how long the run took. */
@@ -67,13 +68,14 @@ test("both test executors yield the fields, phases and operations of a real tria
   expect(await describeTrial(executeInProcess)).toEqual(real);
 });
 
-test("a fake sample has the given speed and latency, store activity and files", async () => {
+test("a fake timed trial has the given speed and latency, store activity and files", async () => {
   const fake = createFakeExecutor({ opsPerSec: () => 500, latencyNs: () => 1000 });
   const dir = path.join(newDir(), "store");
   const timed = { operations: 0, warmupOperations: 0, seconds: 2, warmupSeconds: 1 };
   const runs = [{ ...RUN, workload: { ...RUN.workload, ...timed } }];
+  // A sample is one trial of a comparison of engines, whose store is kept in `dir` for the next.
   const trial = { runs, isSample: true, kept: { dir } };
-  const { rows, accounts: activities } = await execute(fake.executeTrial, trial);
+  const { rows, activities } = await execute(fake.executeTrial, trial);
   expect(rows).toMatchObject([{ opsPerSec: 500, operations: 1000, latencyNs: { p99: 1000 } }]);
   expect(activities).toMatchObject([{ inserted: 0, deleted: 0 }]);
   expect(fs.readdirSync(dir)).not.toEqual([]);
@@ -87,6 +89,6 @@ test("an abort ends a fake trial with a partial row; an injected error rejects i
   const { rows } = await execute(aborting.executeTrial, { runs: [RUN, RUN] }, abort.signal);
   expect(rows).toMatchObject([{ partial: true, operations: 1000 }]);
 
-  const failing = createFakeExecutor({ onRun: () => Promise.reject(new Error("planted")) });
-  await expect(execute(failing.executeTrial, { runs: [RUN] })).rejects.toThrow("planted");
+  const failing = createFakeExecutor({ onRun: () => Promise.reject(new Error("injected")) });
+  await expect(execute(failing.executeTrial, { runs: [RUN] })).rejects.toThrow("injected");
 });

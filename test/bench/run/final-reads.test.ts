@@ -5,7 +5,10 @@ import type { CheckedStore } from "../../../bench/targets/run-target.ts";
 
 const KEY = new TextEncoder().encode("key");
 
-/** Runs the final reads of one key whose replica recovers after the given number of retry waits. */
+/**
+ * Runs the final reads, which look for lost writes after a run, on one key whose replica recovers
+ * after the given number of retry waits. `unread` counts the keys that could not be read.
+ */
 async function readAfterOutage(waitsNeeded: number) {
   const oracle = new StalenessOracle({ now: () => 0 }, false);
   const value = oracle.beginWrite(0, 1, KEY, new Uint8Array(8), undefined)!;

@@ -8,6 +8,7 @@ const RECORDS = 1_000_000;
 interface EngineHits {
   readonly engine: string;
   readonly hits: number;
+  /** Fields to override in the engine's row. */
   readonly over?: Partial<Row>;
 }
 

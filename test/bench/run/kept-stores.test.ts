@@ -11,6 +11,8 @@ import type { Row } from "../../../reports/model/result.ts";
 import { hasProc } from "../../skips/skips.ts";
 import { createClusterSpec, createTestRun } from "./runs.ts";
 
+// Tests `--keep`, which keeps loaded stores in a directory so that later commands can reuse them.
+
 let parent: string;
 let dir: string;
 beforeEach(() => {
@@ -168,6 +170,7 @@ bootIdTest("a store is reused after a kill, but not after power loss (needs /pro
   await runCommand([READS]);
   await runCommand([UPDATES], { onBegin: () => fs.cpSync(dir, copy, { recursive: true }) });
   const file = path.join(copy, "hashlog-1", "ringbench-store.json");
+  // `openSince` identifies the boot in which the store was left with unsynced files.
   const { openSince, ...description } = JSON.parse(fs.readFileSync(file, "utf8"));
   expect(openSince).toBe(nodeFileSystem.bootId!());
   expect((await runCommand([READS], { at: copy })).steps).toEqual(["run"]);
@@ -231,7 +234,7 @@ test("a run that will insert records marks the store as changed before it begins
   expect((await runCommand([READS], { at: copy })).steps).toEqual(LOAD_AND_RUN);
 });
 
-test("a directory with foreign files is rejected and left unchanged", () => {
+test("a directory with unrelated files is rejected and left unchanged", () => {
   fs.mkdirSync(dir);
   fs.writeFileSync(path.join(dir, "thesis.txt"), "mine");
   expect(() => new KeptStores(dir)).toThrow("use a new or empty directory");

@@ -1,4 +1,5 @@
-// Goal: result rows and `doctor` report whether logs are written through a memory mapping.
+// Goal: result rows and the `doctor` command report whether write-ahead logs are written through a
+// memory mapping.
 
 import { spawnSync } from "node:child_process";
 import os from "node:os";

@@ -8,6 +8,9 @@ import { hasProc } from "../../skips/skips.ts";
 import { planYamlLines } from "../plan/plans.ts";
 import { createClusterSpec, createTestRun, executeRun } from "./runs.ts";
 
+// Tests runs in real time on three targets: `engine` (a standalone engine), `process` (a cluster in
+// one process) and `processes` (one process per node).
+
 const progress = { begin() {}, update() {}, end() {}, reportSkipped() {} };
 
 const OBSERVER = { signal: new AbortController().signal, progress };
@@ -49,6 +52,8 @@ test.each(["engine", "process", "processes"] as const)(
   async (target) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-policy-"));
     const compaction = path.join(dir, "late.mjs");
+    // An async `plan` returns no valid selection of tables, which violates rule P1 in
+    // docs/own-policy.md.
     const plan = "async plan() {}";
     fs.writeFileSync(compaction, `export const policy = { name: "late", runs: 4, ${plan} };`);
     const { runs } = await planYamlLines(
@@ -99,7 +104,8 @@ test("killing a node of a process cluster during measurement loses no writes", a
   expect(row.events?.some(({ kind, detail }) => kind === "node-away" && /n2/.test(detail!))).toBe(
     true,
   );
-  // At durability `os` the engines are scratch stores, which sync only when a node requests it.
+  // At durability `os` the engines are opened as scratch (throwaway) stores, which sync only when a
+  // node requests it.
   expect(settings).toContain("\nscratch: true\n");
   // An exited child keeps its pid until this process has reaped it.
   const expectExited = (): void => {
@@ -119,6 +125,7 @@ test("partitioning a node for the rest of a run fails requests but loses no data
   );
   const row = await executeRun(plan.runs[0]!, OBSERVER, createRealTimeOptions());
   expect(row.errors).toBeGreaterThan(0);
+  // `gone` counts the acknowledged writes that the store lost.
   expect(row.staleness).toMatchObject({ lostUpdates: 0, gone: 0 });
   expect(row.notes.join()).toContain("slower than one without a partition fault");
   expect(row.notes.join()).not.toContain("could not be read");

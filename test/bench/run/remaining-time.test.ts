@@ -87,7 +87,7 @@ interface Estimate {
 interface Trace {
   readonly estimates: readonly Estimate[];
   readonly totalMs: number;
-  /** The corrected estimates that plain output printed as separate lines. */
+  /** The corrected estimates that the plain-text progress output printed as separate lines. */
   readonly corrections: readonly string[];
 }
 
@@ -142,8 +142,8 @@ function expectSteady(estimates: readonly Estimate[]): void {
 }
 
 /**
- * Expects that, after `from` of the total time, each estimate is within `errorFraction` of the true
- * remaining time, plus 5 s.
+ * Expects that, after `fromFraction` of the total time, each estimate is within `errorFraction` of
+ * the true remaining time, plus 5 s.
  */
 function expectAccurate(
   { estimates, totalMs }: Trace,
@@ -171,15 +171,15 @@ function traceRounds(rounds: number, slowness: number | Slowness): Promise<Trace
 }
 
 describe("the estimate is steady, never zero, and converges", () => {
-  test("if the plan is right", async () => {
+  test("if the planned time is right", async () => {
     expectAccurate(await traceRounds(10, 1), 0, 0);
   });
 
-  test("if the plan is 5 times too low", async () => {
+  test("if the planned time is 5 times too short", async () => {
     expectAccurate(await traceRounds(10, 5), 0.2, 0.1);
   });
 
-  test("if the plan is 5 times too high", async () => {
+  test("if the planned time is 5 times too long", async () => {
     expectAccurate(await traceRounds(30, 0.2), 0.3, 0.1);
   });
 
@@ -238,7 +238,7 @@ describe("the estimate is steady, never zero, and converges", () => {
   });
 });
 
-describe("plain output", () => {
+describe("plain-text progress output", () => {
   test("does not repeat an estimate that was right", async () => {
     expect((await traceRounds(10, 1.05)).corrections).toEqual([]);
   });

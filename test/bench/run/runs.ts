@@ -1,4 +1,5 @@
-// Small planned runs for tests, with defaults that each test can override.
+// Small planned runs for tests, with defaults that each test can override. A run's `offer` is its
+// load model, and the default target, `sim`, is a simulated cluster in virtual time.
 
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";
 import { awaitSingleRow, executeRealTimeTrial } from "../../../bench/run/execute-run.ts";

@@ -71,6 +71,7 @@ test("the stopping rule receives the round count and time, and ends the schedule
 
 test("trials of one group start each run together, even if one trial is slow", async () => {
   const { scheduler, log, createTrial } = setUp();
+  // Trials that demand the same group run concurrently, if their bytes fit the capacity.
   const demand = { group: "", bytes: 0 };
   const trials = [createTrial("slow", yieldToEventLoop), createTrial("fast")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });
@@ -82,7 +83,7 @@ test.each([
   [true, ["a fill"]],
 ])("rows produced before an error are kept (stopsAtError: %s)", async (stopsAtError, expected) => {
   const { scheduler, log, createTrial } = setUp();
-  const error = new Error("planted");
+  const error = new Error("injected");
   const failing = createTrial("a", (benchmark) => benchmark === "read" && Promise.reject(error));
   const { results, failure } = await scheduler.run({
     planRound: () => [failing, createTrial("b")],

@@ -1,4 +1,4 @@
-// Goal: `listEngineModules` and `run` measure engines in alternating time slices, never two at
+// Goal: the `engines` and `run` commands measure engines in alternating time slices, never two at
 // once.
 
 import fs from "node:fs";

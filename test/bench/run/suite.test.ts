@@ -1,5 +1,6 @@
-// Goal: `runEngines` combines lists of setting values as `run` does, and its plans include every
-// setting in the settings table.
+// Goal: the `engines` command combines lists of setting values as the `run` command does, and its
+// plans include every setting of an experiment. A "part" is one sub-experiment of an experiment
+// file, and a run's `factors` are the settings that vary between runs.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -54,8 +55,11 @@ describe("a plan", () => {
     const part = partSchema.parse({ durability: "sync", cache: "1MiB", workload, load });
     const [run] = listSuiteRuns(part);
     const { runs } = planSuite(suite, { ...run!, benchmarks: [name!], seed: 1 }, 1);
-    const [choice] = listCombinations({ value: "engine", paths: [] }, part);
-    const { workload: expectedWorkload, ...expectedFields } = makeRun(choice!.value, undefined);
+    const [combination] = listCombinations({ value: "engine", paths: [] }, part);
+    const { workload: expectedWorkload, ...expectedFields } = makeRun(
+      combination!.value,
+      undefined,
+    );
     expect(runs[0]).toMatchObject(expectedFields);
     expect(runs[0]!.workload).toMatchObject({
       name,

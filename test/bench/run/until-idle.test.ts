@@ -193,6 +193,7 @@ test("measurement waits for the compactions that follow a load or a recovery", a
   } finally {
     run.close();
   }
+  // `starts` holds the engine's trials.
   const [{ failure, starts }] = run.records as [(typeof run.records)[0]];
   expect(failure).toBeUndefined();
   expect(starts[0]!.rows.get("workloadc")).toMatchObject({ errors: 0, notes: [] });

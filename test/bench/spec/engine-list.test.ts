@@ -1,5 +1,5 @@
-// Tests which engines and benchmarks `engines` runs, which it skips, and what it reports if nothing
-// is left to run.
+// Tests which engines and benchmarks the `engines` command runs, which it skips, and what it
+// reports if nothing is left to run.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -126,14 +126,14 @@ describe("names", () => {
 
 describe("when nothing was run", () => {
   test.each([
-    ["no engine supports the durability level", ["--engines", "D/weak.mjs"], "only memory"],
+    ["no engine supports the durability level", ["--engines", "{dir}/weak.mjs"], "only memory"],
     [
       "the engine supports none of the benchmarks",
-      ["--engines", "D/scanless.mjs", "--benchmarks", "readseq"],
+      ["--engines", "{dir}/scanless.mjs", "--benchmarks", "readseq"],
       "does not support scans",
     ],
   ])("%s: exits with 2 (inconclusive)", async (_what, args, expected) => {
-    const argv = args.map((arg) => arg.replace("D/", `${dir}/`));
+    const argv = args.map((arg) => arg.replace("{dir}/", `${dir}/`));
     const { exit, out, err } = await cli("engines", ...argv, "--records", "10", ...getDirArgs());
     expect({ exit, out }).toEqual({ exit: 2, out: "" });
     expect(err).toContain(expected);

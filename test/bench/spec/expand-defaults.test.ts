@@ -19,7 +19,7 @@ test.each([
   ["clusters", ["target: sim", "consistency: [{r: 1, w: 1}, QUORUM]", "workload: workloada"]],
   ["data centres", ["target: sim", "cluster: {nodes: {eu: 3, us: 2}}", "workload: workloada"]],
   [
-    "parts to which different settings apply",
+    "sub-experiments to which different settings apply",
     [
       "consistency: QUORUM",
       "workload: workloada",

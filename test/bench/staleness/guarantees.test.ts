@@ -36,7 +36,9 @@ interface Session {
    * The state that the last read returned, used as the context of a write; undefined before a read.
    */
   context: State | undefined;
+  /** The writes that the oracle identified in the last read. */
   seen: ReturnType<StalenessOracle["endRead"]> | undefined;
+  /** The state that the store returns to the read in progress. */
   found: State;
   /** The numbers of this session's own writes. */
   readonly own: Set<number>;
@@ -59,6 +61,7 @@ class Simulation {
   readonly #sessions: readonly Session[];
   readonly #states: State[] = [{ received: new Set(), values: [] }];
   readonly oracle: StalenessOracle;
+  /** The reads that violate read-your-writes, and those that violate monotonic reads. */
   readonly violations = { ownWritesMissed: 0, readsGoneBack: 0 };
   writes = 0;
 
@@ -154,6 +157,7 @@ describe.each(SEEDS)("on one key that many clients write, seed %i", (seed) => {
       staleReads: 0,
       ownWritesMissed: 0,
       readsGoneBack: 0,
+      // Acknowledged writes that the store lost.
       gone: 0,
     });
   });

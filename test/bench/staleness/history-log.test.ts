@@ -81,7 +81,7 @@ test("a stale read is shown with the two writes that prove it stale", () => {
   ]);
 });
 
-test("a client whose request had an unknown outcome continues as a new process", () => {
+test("after an unknown outcome, a client gets a new process number, as in Jepsen", () => {
   const log = createLog();
   log.write(0, createKey(1), 1);
   log.recordUnknownOutcome(0, "no answer");

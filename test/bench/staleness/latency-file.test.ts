@@ -1,6 +1,6 @@
 // Tests the parser of measured-latency files: what it accepts, and the line that it reports for
 // each error. A leg is one message of the WARS model: write (W), acknowledgement (A), read (R) or
-// response (S).
+// response (S). In a parsed model, `out` is the leg to the replica, and `back` is the reply.
 
 import { describe, expect, test } from "vitest";
 import { LatencyFileError, readLatencies } from "../../../bench/staleness/latency-file.ts";

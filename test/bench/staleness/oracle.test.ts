@@ -1,5 +1,9 @@
 // Tests the staleness oracle with scripted reads and writes, for stores that hold one value per key
-// and stores that keep siblings.
+// and stores that keep siblings. Among its counts, `ownWritesMissed` are violations of
+// read-your-writes, `readsGoneBack` violations of monotonic reads, and `writesMissed` the writes
+// that some read failed to see. `gone` counts the acknowledged writes that the store itself lost,
+// and `goneEarlier` those lost before the measurement. Events use Jepsen's fields `process`, `type`
+// and `f`.
 
 import { describe, expect, test } from "vitest";
 import { HistoryLog } from "../../../bench/staleness/history-log.ts";

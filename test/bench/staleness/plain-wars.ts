@@ -17,6 +17,8 @@ const ascending = (a: number, b: number) => a - b;
 
 export function drawPlainSample(model: LatencyModel, n: number, random: Random): PlainSample {
   const { write, read, remoteMs } = model;
+  // The replicas that are local to the writer and to the reader. The others are `remoteMs` further
+  // away.
   const writeHome = random.nextBelow(n);
   const readHome = random.nextBelow(n);
   const replicas = Array.from({ length: n }, (_, i) => {

@@ -1,7 +1,8 @@
 // Compares predictions with the values in the PBS paper (Bailis et al., "Probabilistically Bounded
 // Staleness for Practical Partial Quorums"). Latencies must match within 1 % (Yammer: 2 %), and
 // probabilities within half a percentage point. The time to 99.9 % consistency is compared with the
-// exact quantiles, and the paper's value for it with a simulation of the paper's procedure.
+// exact quantiles, and the paper's value for it with a simulation of the paper's procedure. The
+// models are the paper's fits for LinkedIn (lnkd-ssd, lnkd-disk) and Yammer (ymmr).
 
 import { describe, expect, test } from "vitest";
 import { PUBLISHED_MODELS } from "../../../bench/staleness/latency-model.ts";
@@ -136,7 +137,9 @@ test("predicts a valid row for every R and W, with N = 15 and N = 1", () => {
 });
 
 /**
- * Model, R, W, the step of the sweep, the range in which 95 % of sweeps end, and the paper's value.
+ * The paper finds t by a sweep: it increases t in steps until the simulated consistency exceeds
+ * 99.9 %. Columns: model, R, W, the step, the range in which 95 % of sweeps end, and the paper's
+ * value.
  */
 const SWEEPS = [
   ["lnkd-ssd", 1, 1, 0.01, [1.81, 1.99], 1.85],

@@ -1,6 +1,8 @@
 // The values for N = 3 in the PBS paper (Bailis et al., "Probabilistically Bounded Staleness for
 // Practical Partial Quorums"), and "exact" values, for which an independent program simulated each
-// distribution with 2 to 4 million samples. Times are in milliseconds.
+// distribution with 2 to 4 million samples. Times are in milliseconds, and latencies are 99.9th
+// percentiles. The models are the paper's fits for LinkedIn (lnkd-ssd, lnkd-disk) and Yammer
+// (ymmr).
 
 export interface PublishedRow {
   readonly model: string;

@@ -1,4 +1,6 @@
-// Compares predicted staleness and latencies with a naive simulation that counts outcomes.
+// Compares predicted staleness and latencies with a naive simulation that counts outcomes. Both use
+// the WARS model, whose four legs are the write (W), its acknowledgement (A), the read (R) and its
+// response (S). WA and RS are round trips.
 
 import { describe, expect, test } from "vitest";
 import { readLatencies } from "../../../bench/staleness/latency-file.ts";

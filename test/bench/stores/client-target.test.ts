@@ -288,6 +288,7 @@ test("a compare-and-set update is abandoned if its reads stay stale", async () =
   const update = { ...createOperation(OperationKind.update, "x".repeat(20)), field: 0 };
   expect(await runOperation(target, update)).toBe(Outcome.error);
   expect(target.fatal).toBeUndefined();
+  // STORE_OUTRUN is the code for a compare-and-set that kept failing until it was abandoned.
   expect(target.notes()).toContain("operations that failed: 1 STORE_OUTRUN");
 });
 
@@ -324,7 +325,9 @@ describe("a store that rejects writes", () => {
       clock: systemClock,
       recorder,
     };
+    // How the store is used: the key space, and the read and write consistency levels.
     const levels = { space: "one", read: "primary", write: "async", clients: 1, scans: false };
+    // `promise` is the store's consistency guarantee for reads.
     const info = { version: "1", copies: 1, durability: "os", notes: [], promise: "fresh" };
     const clients = [createRejectingClient(() => currentCode)];
     const store = { ...info, clients } as unknown as ServedStore;
@@ -341,7 +344,7 @@ describe("a store that rejects writes", () => {
   };
 
   test.each(["STORE_READ_ONLY", "STORE_FULL"] as const)(
-    "%s ends the run on the first write, but later counts as an outage",
+    "%s ends the run on the first write, but is a temporary error afterwards",
     async (code) => {
       expect(await collectOutcomes([code, "ok"])).toEqual(["error", "end"]);
       const responses = ["ok", code, code, "ok"] as const;

@@ -22,7 +22,9 @@ afterEach(() => {
 });
 
 interface NodeStatus {
+  /** The peers that the node cannot reach. */
   readonly unreached?: readonly string[];
+  /** The keyspaces that the node is still rebuilding. */
   readonly lacking?: readonly string[];
 }
 

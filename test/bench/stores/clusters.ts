@@ -79,6 +79,7 @@ export function runYcsbPhase(
     engine: cluster,
     workload,
     phase: name,
+    // The load model: a closed or an open loop.
     offer: { kind: "closed" },
     clients,
     operations: name === "load" ? 0 : workload.operationCount,

@@ -7,6 +7,7 @@ import { ClusterError } from "../../../cluster/errors.ts";
 const KEYSPACE = "data";
 
 export class Counters {
+  /** A description of each lost write that a read has revealed. */
   readonly lost: string[] = [];
   /** The number of acknowledged writes. */
   writes = 0;

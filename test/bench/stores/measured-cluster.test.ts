@@ -20,7 +20,7 @@ const check = (cluster: MeasuredCluster, durability: Durability) => {
   checkQuorums(createMeasuredKeyspace("data", cluster, durability), cluster);
 };
 
-describe("a measured cluster", () => {
+describe("the configuration of a benchmarked cluster", () => {
   const quorum = { level: "QUORUM" } as const;
   test.each<[Partial<MeasuredCluster>, string]>([
     [{}, "memory x3 n3 r2 w2"],

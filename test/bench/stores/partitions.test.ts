@@ -65,10 +65,12 @@ async function startNodes(namespaces: Namespaces, dir: string): Promise<Cluster>
   });
   await Promise.all(startups);
   const { cert, key } = await sign("counting", "write", []);
-  const [root, secret, own] = [authority.cert, key, cert].map((text) => Buffer.from(text));
+  const [rootCert, privateKey, clientCert] = [authority.cert, key, cert].map((text) =>
+    Buffer.from(text),
+  );
   return {
     addresses: nodes.map(({ address }) => address),
-    credentials: ChannelCredentials.createSsl(root!, secret!, own!),
+    credentials: ChannelCredentials.createSsl(rootCert!, privateKey!, clientCert!),
     stop: () => {
       for (const node of running) node.kill("SIGKILL");
     },

@@ -75,6 +75,7 @@ describe("a rate is parsed, or rejected as ambiguous", () => {
         const row = makeRow({ opsPerSec: 1, intervals: 2, over: { opsPerSec } });
         return requirement!.evaluate([row, row]).verdict;
       };
+      // The verdict "kept" means that the requirement is met, and "broken" that it is violated.
       expect([evaluateAt(value), evaluateAt(value - 0.001)]).toEqual(["kept", "broken"]);
     },
   );

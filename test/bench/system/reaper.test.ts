@@ -7,6 +7,9 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DataDir } from "../../../bench/system/data-dir.ts";
 import { isAlive, listDescendants, listReapers } from "../../support/process-tree.ts";
 
+// The reaper is a helper process that kills a program's children and removes its temporary
+// directories after the program has died.
+
 const SYSTEM = new URL("../../../bench/system/", import.meta.url).href;
 
 let dir: string;

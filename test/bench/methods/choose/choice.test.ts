@@ -13,13 +13,20 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { findRivalEngines, summariseChoices } from "../../../../reports/text/choice-sentences.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 
+// Tests `buildChoice`, which turns the trials of several engines into a "choice": the ranking and
+// recommendation that the `choose` command prints. The stored field `starts` holds the trials,
+// `wishes` the verdict for each of the user's limits, and `misses` the limits that are violated.
+
 const { supports } = await loadEngine("lsm");
 const { intervals, perOperation } = makeRow({ intervals: 1, operations: ["READ"] });
 
 interface EngineTraits {
   readonly errors?: number;
+  /** The number of reads that found no record. */
   readonly missed?: number;
+  /** The time spent on compactions after each trial. */
   readonly settleNs?: number;
+  /** The compaction backlog that remains after each trial. */
   readonly leftBytes?: number;
   /** The number of operations in each interval of a trial. */
   readonly intervalOperations?: readonly number[];
@@ -124,13 +131,13 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
   expect(formatChoice(ahead)).toMatch(/^slow: slower than safe \(group\)$/m);
 });
 
-test("a significant lead of 5 % wins, even if its interval reaches into the margin", () => {
+test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
   const ahead = createRecord("ahead", [107, 109, 108, 107]);
   const choice = buildChoice([SLOW, ahead], SUBJECT);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
   expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
-  // A choice stored by an older method version describes such a lead as doubtful, so the rivals
-  // found for it must agree with that text.
+  // A choice stored by an older version of the statistical method describes such a lead as
+  // doubtful, so the slower engine must still be listed as possibly as fast.
   expect(findRivalEngines({ ...choice, method: undefined }, "ahead")).toEqual(["slow"]);
 });
 
@@ -184,6 +191,7 @@ test("an engine that fails, loses records or persists nothing is not recommended
     ["lossy", "not comparable: 12 % of the reads found no record"],
     ["stuck", "a trial completed no operations"],
   ]);
+  // The null engine is not ranked, because it only measures the overhead of the harness.
   expect(harness!.engine).toBe("null");
 });
 

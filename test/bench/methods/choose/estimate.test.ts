@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { formatRoughPlan } from "../../../../bench/methods/choose/estimate.ts";
 
-test("explains why a plan takes longer than the requested time", () => {
+test("explains why a comparison of engines takes longer than the requested time", () => {
   const plan = { seconds: 30, trialsMs: 17_000, engines: 7 };
   expect(formatRoughPlan(plan)).toBe(
     "7 engines x 4 trials take about 2 min, plus time to load the data; select fewer " +

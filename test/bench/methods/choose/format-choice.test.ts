@@ -2,6 +2,10 @@ import { expect, test } from "vitest";
 import { formatChoice, formatChoices } from "../../../../bench/methods/choose/format-choice.ts";
 import type { Choice, ChoiceRow } from "../../../../reports/model/choice.ts";
 
+/**
+ * Creates a choice (the answer of the `choose` command) from four trials (`starts`), which
+ * recommends the engine of the first row.
+ */
 function createChoice(rows: ChoiceRow[]): Choice {
   const answer = { engines: [rows[0]!.engine], text: "Recommended." };
   return { answer, rows, pairs: [], equal: [], undecided: [], starts: 4 };
@@ -24,6 +28,7 @@ test("the column titles match the report, and memory and disk come first", () =>
 });
 
 test("shows 0 for no device reads, and omits columns that add no information", () => {
+  // `opsPerSec` includes the time of pending compactions, and `opsPerSecBusy` does not.
   const idle = { engine: "idle", opsPerSec: 90, opsPerSecBusy: 90, operations: 100 };
   const noReads = { ...idle, deviceBytesRead: 0 };
   const someReads = { ...idle, engine: "some", deviceBytesRead: 100_000 };
@@ -50,7 +55,7 @@ test("a dash is explained only if the table contains one", () => {
   expect(text).toContain("– marks a value that is not available.");
 });
 
-test("notes that the memory engine persists data only when it is recommended", () => {
+test("only a recommendation of the memory engine notes that it persists its data", () => {
   const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
   const won = createChoice([memory!, lsm!]);
   const lost = createChoice([lsm!, memory!]);

@@ -31,14 +31,14 @@ function simulateRates(factors: Record<string, number>, trials: number, seed: nu
 
 const SEEDS = Array.from({ length: 1000 }, (_, seed) => seed);
 
-test("two identical engines are ordered in at most 1 % of simulations", () => {
+test("one of two identical engines is called faster in at most 1 % of simulations", () => {
   const wrong = SEEDS.filter((seed) => {
     return orderRates(simulateRates({ a: 1, "a#2": 1 }, 4, seed), 0.01).pairs.length > 0;
   });
   expect(wrong.length).toBeLessThanOrEqual(10);
 });
 
-test("any pair of seven equal engines is ordered in at most 1 % of simulations", () => {
+test("seven equal engines yield a false winner in at most 1 % of simulations", () => {
   const names = Object.fromEntries([..."abcdefg"].map((name) => [name, 1]));
   const wrong = SEEDS.filter(
     (seed) => orderRates(simulateRates(names, 4, seed), 0.01).pairs.length > 0,
@@ -66,7 +66,7 @@ test("ten trials detect a 10 % difference in at least 90 % of simulations", () =
   expect(found.length).toBeGreaterThanOrEqual(900);
 });
 
-test("a provably small difference is equal, and an uncertain one is undecided", () => {
+test("engines are equal if their difference is provably small, undecided if unclear", () => {
   const near = new Map([
     ["a", [100, 101, 100, 101]],
     ["b", [101, 102, 101, 102]],

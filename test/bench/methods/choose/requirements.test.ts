@@ -10,7 +10,10 @@ import { makeRow } from "../../../reports/fixture.ts";
 const MIB = 2 ** 20;
 const ROW = makeRow({ intervals: 2, operations: ["READ"], medianNs: 4000 });
 
-/** Evaluates each limit in `text` against trials that differ from `ROW` in the given fields. */
+/**
+ * Evaluates each limit in `text` against trials that differ from `ROW` in the given fields. A
+ * verdict is "kept" (the limit is met), "broken" (it is violated) or "undecided".
+ */
 function evaluateLimits(text: string, ...trials: readonly Partial<Row>[]) {
   const rows = trials.map((trial, i) => ({ ...ROW, run: i + 1, ...trial }));
   return (parseRequirements(text) as readonly Requirement[]).map((requirement) =>
@@ -77,7 +80,8 @@ test("a limit is undecided unless the metric's interval lies entirely on one sid
   expect(listVerdicts(over, ...trials)).toEqual(["kept", "undecided", "undecided", "broken"]);
   expect(listVerdicts(under, ...trials)).toEqual(["broken", "undecided", "undecided", "kept"]);
   // The limit is 4.9 % away: (2.8 x 8.2 % / 4.9 %)^2 is 22 trials, and Student's t requires two
-  // more.
+  // more. Here 8.2 % is the standard deviation, and 2.8 is the factor for 95 % confidence and 80 %
+  // power. `startsNeeded` is that number of trials.
   expect(evaluateLimits("ops > 950", ...trials)).toMatchObject([
     { startsNeeded: 24, secondsNeeded: 240 },
   ]);
@@ -90,7 +94,7 @@ test("the interval includes the highest memory of all trials and the last disk s
   expect(listVerdicts("disk < 500 MB", ...trials)).toEqual(["undecided"]);
 });
 
-test("pending compactions leave amplification undecided, but not the settled size", () => {
+test("compaction debt makes amplification undecided; disk size only if it remains", () => {
   const stats = { writeAmplification: 1, diskBytes: MIB, compactionDebtBytes: 500 * MIB };
   const row = { stats, reopenMs: 5 };
   expect(evaluateLimits("writeAmplification < 2, disk < 2 MB", row, row)).toMatchObject([

@@ -1,4 +1,5 @@
-// Tests the rounds of a comparison and their stopping rule, with a fake executor.
+// Tests the rounds of a comparison of engines and their stopping rule, with a fake executor. In
+// each round every engine runs one trial, which is recorded in `starts`.
 
 import { expect, test } from "vitest";
 import { measureUntilDecided } from "../../../../bench/methods/choose/measure.ts";
@@ -23,7 +24,7 @@ function createComparison(host: Parameters<typeof createHost>[0]): SideBySide {
   });
 }
 
-test("engines load one at a time, but overlap in each round regardless of capacity", async () => {
+test("engines load one at a time, but always run concurrently within a round", async () => {
   const fake = createFakeExecutor();
   let running = 0;
   const runningAtStart: number[] = [];
@@ -39,6 +40,8 @@ test("engines load one at a time, but overlap in each round regardless of capaci
   expect(fake.trials.map(({ runs }) => runs[0]!.seed)).toEqual([1, 1, 2, 2, 3, 3]);
 });
 
+// `isClear` is whether the interim check finds a decisive result. `errorFraction` is the fraction
+// of the allowed statistical error rate that the deciding check may use.
 test.each([
   { seconds: 12, isClear: true, interimChecks: [6], rounds: 6, errorFraction: 0.2 },
   { seconds: 12, isClear: false, interimChecks: [6], rounds: 12, errorFraction: 0.8 },

@@ -18,6 +18,9 @@ import { choiceSchema } from "../../../../reports/model/choice.ts";
 import { hasGnuDd, hasProc } from "../../../skips/skips.ts";
 import { createHost } from "../../../support/side-by-side.ts";
 
+// Tests `SideBySide`, which compares real engines in rounds of one trial each. A record's `starts`
+// are its trials, and a "choice" is the ranking and recommendation that is built from them.
+
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-side-"));
 const CHURN = {
   readproportion: "60",
@@ -70,13 +73,13 @@ test("every trial continues with the records that the previous one left at kill 
   }
 });
 
-test("the rows have the same disk size and reopen time that the choice shows", () => {
+test("the choice shows the disk size and reopen time of the measured rows", () => {
   const { rows } = buildChoice(run.records, { workload: "mix" });
   const shown = rows.find(({ engine }) => engine === "hashlog")!;
-  const own = listResultRows(run.records.slice(0, 1), ["mix"]);
-  expect(DISK_BYTES.read(own.at(-1)!)).toBe(measureDiskUsage(path.join(dir, "hashlog")));
-  expect(shown.diskBytes).toBe(DISK_BYTES.read(own.at(-1)!));
-  expect(shown.reopenMs).toBeCloseTo((own[0]!.reopenMs! + own[1]!.reopenMs!) / 2);
+  const measured = listResultRows(run.records.slice(0, 1), ["mix"]);
+  expect(DISK_BYTES.read(measured.at(-1)!)).toBe(measureDiskUsage(path.join(dir, "hashlog")));
+  expect(shown.diskBytes).toBe(DISK_BYTES.read(measured.at(-1)!));
+  expect(shown.reopenMs).toBeCloseTo((measured[0]!.reopenMs! + measured[1]!.reopenMs!) / 2);
 });
 
 test("every trial finds the records that two threads inserted at different speeds", async () => {

@@ -23,6 +23,10 @@ import { Random } from "../../../../workloads/random.ts";
 import { makeRow } from "../../../reports/fixture.ts";
 import { createHost } from "../../../support/side-by-side.ts";
 
+// Tuning has two stages. The first (`tried`) compares the defaults with each profile, which is a
+// named group of settings. The second (`proof`) confirms the best candidate on freshly loaded
+// stores. In each stage, `choice.starts` is the number of trials per candidate.
+
 type Settings = EngineOptions["settings"];
 
 const ROW: Row = { ...makeRow({ benchmark: "mix" }), perOperation: [], intervals: [] };
@@ -30,6 +34,7 @@ const TRIAL_SECONDS = 3.5;
 
 /** How a store behaves with a given set of settings. */
 interface Behaviour extends Partial<Row> {
+  /** The throughput, relative to that of the default settings. */
   readonly factor?: number;
   readonly failure?: string;
   readonly diskBytes?: number;
@@ -45,6 +50,7 @@ interface Scenario {
   readonly loadNoise?: (random: Random) => number;
   readonly seed?: number;
   readonly seconds?: number;
+  /** The user's limits, as written after `--need`. */
   readonly need?: string;
   /** The number of the round in which Ctrl-C arrives, counted across all stages. */
   readonly interruptAt?: number;
@@ -173,7 +179,7 @@ test("a quiet machine finds a true 15 % gain in 80 % of tunings, in the default 
   expect(Math.max(...proofs)).toBeLessThanOrEqual(PROOF_ROUNDS_MAX);
 });
 
-test("a noisy machine finds it as often in the time that the first answer suggests", async () => {
+test("a noisy machine finds that gain as often, given the suggested --seconds", async () => {
   const first = await simulateTunings(100, NOISY, 1.15);
   const suggestedSeconds = first.flatMap(
     (tuning) => /--seconds (\d+)/.exec(formatTuningAnswer(tuning))?.[1] ?? [],

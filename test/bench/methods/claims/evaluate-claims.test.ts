@@ -1,4 +1,7 @@
-// Evaluates claims against rows whose true values are known.
+// Evaluates claims (statements about results, such as "lsm opsPerSec > 1.5x lmdb") against rows
+// whose true values are known. In a row's `staleness`, `gone` counts the acknowledged writes that
+// the store lost, `goneEarlier` those lost before the measurement, and `unread` the records that
+// could not be read back. `settled` is the throughput with pending compactions included.
 
 import { expect, test } from "vitest";
 import { groupIntoCells } from "../../../../bench/methods/claims/cells.ts";
@@ -48,8 +51,8 @@ function createRows(
 ): Row[] {
   return Object.entries(rates).flatMap(([engine, rate]) =>
     [1, 2, 3].map((run) => {
-      const part = (run + engine.length) % 2;
-      return createRow({ ...more, engine, run }, { opsPerSec: rate * (1 + 0.001 * part) });
+      const jitter = (run + engine.length) % 2;
+      return createRow({ ...more, engine, run }, { opsPerSec: rate * (1 + 0.001 * jitter) });
     }),
   );
 }
@@ -92,7 +95,7 @@ test("a claim is checked for each value of a setting that neither side names", (
   expect(evaluateVerdict("value=100 lsm opsPerSec > 5x lmdb", rows)).toBe("holds");
 });
 
-test("two entries of an engine are compared by name, whatever their settings", () => {
+test("two named configurations of an engine are compared, whatever their settings", () => {
   const createEntryRows = (engine: string, rate: number, tiered: string) => {
     return createRows({ [engine]: rate }, { factors: { "lsm.tiered": tiered } });
   };
@@ -102,7 +105,8 @@ test("two entries of an engine are compared by name, whatever their settings", (
   ];
   expect(evaluateVerdict("engine=tiered opsPerSec > 2x leveled", rows)).toBe("holds");
   expect(evaluateVerdict("leveled opsPerSec is highest over engine", rows)).toBe("fails");
-  // If both entries have the same value of a setting, only the rows with that value are compared.
+  // If both configurations have the same value of a setting, only the rows with that value are
+  // compared.
   const more = [...rows, ...createEntryRows("leveled", 2000, "true")];
   expect(evaluateVerdict("engine=tiered opsPerSec > 2x leveled", more)).toBe("fails");
 });
@@ -288,6 +292,7 @@ test("deterministic settings do not narrow the interval of a setting that varies
         run: i + 1,
         factors: { tokens },
       };
+      // A "computed" row comes from a model instead of a benchmark, with its metrics in `figures`.
       return createRow(identity, { target: "computed", figures: { spread } });
     });
   };
@@ -409,13 +414,13 @@ function simulate(
   const claims = [{ claim: "a opsPerSec > b" }, { claim: "c opsPerSec < d" }];
   const experiments = 400;
   let [wrong, found] = [0, 0];
-  for (let file = 0; file < experiments; file++) {
+  for (let experiment = 0; experiment < experiments; experiment++) {
     // In some repeats, the machine is slower for all engines.
     const slower = Array.from({ length: repeats }, () => 0.1 * normal());
     const rows = Object.entries(deviations).flatMap(([engine, deviation]) =>
-      slower.map((part, i) => {
+      slower.map((drift, i) => {
         const level = engine === "a" || engine === "d" ? 1 + difference : 1;
-        const opsPerSec = 1000 * level * Math.exp(part + deviation * normal());
+        const opsPerSec = 1000 * level * Math.exp(drift + deviation * normal());
         return createRow({ engine, run: i + 1 }, { opsPerSec });
       }),
     );
@@ -429,7 +434,7 @@ function simulate(
 test("at most 5 % of experiments have a wrong verdict, and true differences are found", () => {
   const random = new Random(39);
   const table = [3, 5, 10].map((repeats) => {
-    const all = [0, 0.1, 0.2, 0.5].map((part) => simulate(EQUAL_NOISE, repeats, part, random));
+    const all = [0, 0.1, 0.2, 0.5].map((gap) => simulate(EQUAL_NOISE, repeats, gap, random));
     for (const { wrong } of all) expect(wrong).toBeLessThanOrEqual(0.05);
     return [repeats, ...all.slice(1).map(({ found }) => found)];
   });

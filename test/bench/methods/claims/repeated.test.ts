@@ -11,6 +11,9 @@ import { Random } from "../../../../workloads/random.ts";
 import { drawNormal } from "../../../reports/analysis/samples.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
+// Tests whether a repeat of a result agrees with the original, by comparing each pair of entries.
+// An entry is one store configuration in the result.
+
 const ROW = { ...makeRow({ intervals: 2 }), stats: {} };
 
 /**
@@ -46,7 +49,8 @@ test("a reversed pair disagrees, although both entries still beat the slowest", 
     /^a \/ b .* disagrees +36\.8x \(.* to .*\), better +0\.04\d*x \(.* to .*\), worse$/m,
   );
   expect(result.claims).toMatchObject([{ verdict: "fails", holds: "here" }]);
-  // Speed depends on the machine, so the disagreement does not affect the exit code.
+  // Speed depends on the machine, so the claim is marked `holds: "here"` (specific to one machine),
+  // and the disagreement does not affect the exit code.
   expect(computeClaimsExitCode(result)).toBe(0);
 });
 

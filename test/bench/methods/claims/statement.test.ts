@@ -1,5 +1,5 @@
-// Claims, gates and `--need` share one grammar. These tests check how each of them interprets a
-// statement.
+// Claims (an experiment's expected results), regression gates and the limits of `--need` share one
+// grammar. These tests check how each of them interprets a statement.
 
 import { expect, test } from "vitest";
 import { parseRequirements } from "../../../../bench/methods/choose/requirements.ts";

@@ -9,7 +9,7 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { planYamlLines } from "../../plan/plans.ts";
 
-test("a claim about an entry whose engine is not installed is undecided", async () => {
+test("a claim about an engine that is not installed is undecided", async () => {
   const lines = [
     "engine: [{name: rocksdb, as: theirs}, {name: lsm, as: ours}]",
     "workload: workloada",
@@ -57,7 +57,7 @@ function createResult(...staleReads: readonly number[]) {
   );
 }
 
-test("`run RESULT` detects stale reads where the original had none", () => {
+test("rerunning a result detects stale reads where the original had none", () => {
   const before = createResult(0);
   expect(evaluateReproduction(before, before.rows).claims).toMatchObject([{ verdict: "holds" }]);
   expect(evaluateReproduction(before, createResult(2000).rows).claims).toMatchObject([
@@ -65,7 +65,7 @@ test("`run RESULT` detects stale reads where the original had none", () => {
   ]);
 });
 
-test("`run RESULT` divides the error rate among all its comparisons", () => {
+test("rerunning a result divides the allowed error rate among all its comparisons", () => {
   const measureIntervalWidth = (result: ReturnType<typeof createResult>) => {
     const [low, high] = evaluateReproduction(result, result.rows).claims[0]!.interval!;
     return high - low;

@@ -21,7 +21,7 @@ const EXPERIMENT_LINES = [
 /** An experiment whose runs execute one at a time. */
 const SEQUENTIAL_LINES = [...EXPERIMENT_LINES, "target: process"];
 
-/** Creates the row of a run, with the run's seed as its throughput. */
+/** Creates the row of a run, with the run's seed as its throughput. `offer` is the load model. */
 function createRow({ workload, repeat, clients, offer, seed }: PlannedRun, p99Ns = 1e6): Row {
   const loop =
     offer.kind === "closed"
@@ -288,6 +288,8 @@ test("only one process at a time can open a directory's journal", async () => {
   Journal.open(fileSystem, DIR, plan)!.close();
 });
 
+// Each case has where the answer lies relative to the initial rate, that initial rate, and the
+// highest rate that meets the limit.
 test.each([
   ["above", 100, 5300],
   ["below", 40_000, 5300],

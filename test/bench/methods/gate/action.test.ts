@@ -1,5 +1,6 @@
 // Tests the GitHub Action in a user's repository, which contains one TypeScript engine and its own
-// build. The steps of action.yml are run with bash, as on a GitHub runner.
+// build. The steps of action.yml are run with bash, as on a GitHub runner. The action is a
+// performance gate: it compares the commit under test (head) with an earlier one (base).
 
 import { execFileSync, spawnSync } from "node:child_process";
 import fs from "node:fs";

@@ -1,5 +1,5 @@
-// Tests which version `gate ab` chooses as the base, in the kinds of clone that people and CI
-// systems make.
+// Tests which version `gate ab`, the A/B performance gate, chooses as the base against which it
+// compares the version under test (head), in the kinds of clone that people and CI systems make.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -52,6 +52,7 @@ function clone(...flags: string[]): string {
 }
 
 interface SearchOptions {
+  /** The value of `--base`. */
   readonly given?: string;
   readonly head?: string;
   readonly env?: NodeJS.ProcessEnv;
@@ -131,7 +132,7 @@ test("uncommitted changes on main are compared with the last commit, except in C
 describe("a pull request on GitHub", () => {
   const createJobEnv = () => ({ GITHUB_REF: "refs/pull/7/merge", GITHUB_SHA: commits.request! });
 
-  test("is compared with the commit it was merged into, which may be newer than it", () => {
+  test("is compared with the target commit of the test merge, even if that is newer", () => {
     const name = clone();
     git(name, "fetch", "--quiet", "origin", "refs/pull/7/merge");
     git(name, "switch", "--quiet", "--detach", "FETCH_HEAD");

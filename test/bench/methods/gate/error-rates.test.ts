@@ -21,6 +21,7 @@ const DEFAULT_MODE: ChangePointSettings = {
   minSegment: 3,
   likeOtava: false,
 };
+/** The settings of `--otava`, which imitates the change point detection of Apache Otava. */
 const OTAVA = { ...DEFAULT_MODE, maxP: 0.001, minMagnitude: 0, minSegment: 1, likeOtava: true };
 /**
  * The number of values before the change, and the maximum number after it in which to detect the

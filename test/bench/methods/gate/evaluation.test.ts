@@ -16,6 +16,10 @@ import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 import { makeRunSet } from "./run-sets.ts";
 
+// Tests how the performance gate compares the runs of a new version (head) with those of an old one
+// (base). A metric's `of` names its store and benchmark, and `leftOut` lists the unusable runs. The
+// verdict "insufficient" means that the runs cannot decide. `over` holds field overrides.
+
 const parseRequests = (...texts: string[]) => texts.map((text) => parseMetricRequest(text)!);
 
 function evaluate(base: RunSet, head: RunSet, ...wanted: string[]) {
@@ -81,7 +85,7 @@ describe("evaluateRunSets", () => {
     expect(few.metrics[0]!.runsNeeded).toBe(6);
   });
 
-  test("runs that scatter widely are insufficient, not a pass", () => {
+  test("runs that scatter widely give the verdict insufficient, not a pass", () => {
     const wild = { runs: 8, noise: 1.5 };
     const evaluation = evaluate(makeRunSet({ seed: 1, ...wild }), makeRunSet({ seed: 2, ...wild }));
     expect(evaluation.verdict).toBe("insufficient");
@@ -166,7 +170,7 @@ describe("evaluateRunSets", () => {
     }),
   });
 
-  test("a change that is significant alone may not be among several metrics", () => {
+  test("a change that is significant alone can lose significance among more metrics", () => {
     const low = [10, 11, 12, 13, 14, 15, 16, 17];
     // p is 0.005 alone, and is multiplied by four when there are three more, unchanged metrics.
     const high = [13.5, 15.5, 17.5, 18.5, 19.5, 20.5, 21.5, 22.5];
@@ -229,6 +233,8 @@ describe("operations that failed because of injected faults", () => {
   };
   const createSavedBaseline = (over: Partial<Row>) =>
     parseBaseline(JSON.parse(formatBaseline(createRunSet(over))), "new.json");
+  // The keys give the format, and whether the runs were with or without errors. Old rows include
+  // failed operations in their throughput, whereas new rows, which have `succeeded`, do not.
   const sets = {
     "old, without": createRunSet({}),
     "old, with": createRunSet({ errors: 5 }),

@@ -1,4 +1,7 @@
-// Tests the gate on generated rows whose speed, compaction debt, memory and errors are known.
+// Tests the performance gate, which compares a new version (head) with an old one (base), on
+// generated rows whose speed, compaction debt, memory and errors are known. `settledOpsPerSec` is
+// the throughput with pending compactions included, and the verdict "insufficient" means that the
+// runs cannot decide.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -57,6 +60,7 @@ interface Version {
   readonly memoryBytes?: number;
   readonly runs?: number;
   readonly benchmarks?: readonly string[];
+  /** Returns the fields to override in the row of the given run. */
   readonly over?: (run: number) => Partial<Row>;
 }
 
@@ -153,7 +157,7 @@ describe("a benchmark that writes", () => {
     expect(runGate(base, generateRunSet(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
   });
 
-  test("postponing does not improve even a named rate, but a better tail latency does", () => {
+  test("postponing is no gain even if opsPerSec is requested, but a lower p99 is", () => {
     const named = runGate(base, generateRunSet(2, POSTPONING), "opsPerSec");
     expect(named.verdict).toBe("unchanged");
     expect(formatGateText(named)).toContain("head postpones compactions");
@@ -194,7 +198,7 @@ describe("a benchmark that writes", () => {
   });
 });
 
-describe("a named metric", () => {
+describe("an explicitly requested metric", () => {
   test("fails for doubled memory only if memory is named, in every output format", () => {
     const head = generateRunSet(2, { memoryBytes: 2e8 });
     expect(runGate(base, head).verdict).toBe("unchanged");
@@ -351,6 +355,7 @@ describe("a head that is faster because it does different work is not an improve
   });
 });
 
+// `figures` is the baseline's original field for metrics. Newer metrics are stored in `metrics`.
 test("a baseline has only the names that earlier releases accept in `figures`", () => {
   const [{ figures, metrics }] = JSON.parse(formatBaseline(base)).groups;
   expect(Object.keys(figures).sort().join()).toBe("max,mean,opsPerSec,p50,p95,p99,p999");

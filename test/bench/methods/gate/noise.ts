@@ -43,6 +43,7 @@ function createSingleRunSet(values: {
   readonly p99: number;
   readonly p50: number;
 }): RunSet {
+  // `of` names the store and benchmark that a metric belongs to. `leftOut` lists unusable runs.
   const of = "lsm readrandom";
   const metrics = Object.entries(values).map(([name, value]) => {
     const metricName = name as keyof typeof values;

@@ -1,6 +1,7 @@
-// Uses runs that were recorded with `gate ab --together`: twelve pairs of the same version, and
-// twelve whose head was 20 % slower (scripts/slowed-engine.ts). Between the runs of one side, the
-// rate varied by a factor of two.
+// Uses runs that were recorded with `gate ab --together`, which runs an old version (base) and a
+// new one (head) concurrently on one core: twelve pairs of the same version, and twelve whose head
+// was 20 % slower (scripts/slowed-engine.ts). Between the runs of one side, the rate varied by a
+// factor of two.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";

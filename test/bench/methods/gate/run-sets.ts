@@ -1,4 +1,5 @@
-// Generates run sets from a seed, with two metrics and configurable noise.
+// Generates run sets (the values of each metric over repeated runs of one version) from a seed,
+// with two metrics and configurable noise.
 
 import type { MetricRuns, RunSet } from "../../../../bench/methods/gate/run-set.ts";
 import { Random } from "../../../../workloads/random.ts";
@@ -11,6 +12,7 @@ export interface SetOptions {
   readonly noise?: number;
   /** The factor by which these runs are slower than the default. */
   readonly slowdown?: number;
+  /** Fields to override in the generated set. */
   readonly over?: Partial<RunSet>;
   readonly conditions?: readonly string[];
 }
@@ -18,6 +20,7 @@ export interface SetOptions {
 export function makeRunSet(options: SetOptions): RunSet {
   const { seed, runs, noise = 0.03, slowdown = 1, conditions = ["closed loop"] } = options;
   const random = new Random(seed);
+  // `of` names the store and benchmark that a metric belongs to. `leftOut` lists unusable runs.
   const of = "lsm readrandom";
   const rates = Array.from(
     { length: runs },

@@ -1,6 +1,8 @@
-// Measures how often `gate ab` reaches a wrong verdict, on simulated pairs of versions. The nightly
-// run uses as many pairs as the table in docs/gate.md, and prints its values: `RINGBENCH_NIGHTLY=1
-// npx vitest run test/bench/methods/gate/trial.test.ts`.
+// Measures how often `gate ab`, the A/B performance gate, reaches a wrong verdict on simulated
+// pairs of versions (base and head). A trial is one such comparison: a round of runs with interim
+// checks, and a second round to confirm any change. The nightly run uses as many pairs as the table
+// in docs/gate.md, and prints its values: `RINGBENCH_NIGHTLY=1 npx vitest run
+// test/bench/methods/gate/trial.test.ts`.
 
 import { describe, expect, test } from "vitest";
 import { DEFAULT_RULES } from "../../../../bench/methods/gate/evaluation.ts";
@@ -80,7 +82,7 @@ describe("error rates on simulated pairs of versions", () => {
 describe("runTrial", () => {
   const quiet: Noise = { variation: 0.02, outliers: 0 };
 
-  test("ends a round at the first check if clear, and confirms a change in a second", async () => {
+  test("ends a round early if the result is clear, and confirms it in a second round", async () => {
     const analyses: InterimAnalysis[] = [];
     const found = await runSequentialTrial(createNoisyRuns(quiet, 2, new Random(1)), (analysis) =>
       analyses.push(analysis),

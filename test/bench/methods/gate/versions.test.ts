@@ -1,6 +1,6 @@
-// Tests how `gate ab` obtains versions: directories are used as they are, and commits are checked
-// out into temporary worktrees. Also tests the gate's verdict for a pair of versions with fixed
-// results.
+// Tests how `gate ab`, the A/B performance gate, obtains the old version (base) and the new one
+// (head): directories are used as they are, and commits are checked out into temporary worktrees.
+// Also tests the gate's verdict for a pair of versions with fixed results.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";

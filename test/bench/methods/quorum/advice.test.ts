@@ -50,6 +50,7 @@ test("lists every shortfall of each quorum", () => {
   expect(getShortfalls(1, 1)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
   expect(getShortfalls(1, 3)).toEqual([
     { kind: "p99", of: "writes", ns: 6e6 },
+    // Writes tolerate the failure of zero nodes.
     { kind: "survive", of: "writes", nodes: 0 },
   ]);
 });
@@ -72,8 +73,9 @@ test("reads and writes can have separate latency limits", () => {
   expect(findBest({ staleness: 0.01, p99Ns: 5e6, writeP99Ns: 3e6 })).toBeUndefined();
 });
 
-test("observed freshness is also checked under a failure; guaranteed freshness is not", () => {
+test("staleness is also checked during a failure, unless freshness is guaranteed", () => {
   const fresh = { staleReadFraction: 0, staleReadInterval: [0, 0.0001] as [number, number] };
+  // The measurement with the data centre "ap" partitioned away.
   const loss = { of: ["ap"], staleReadFraction: 0.108, staleReadInterval: [0.1, 0.12] };
   const withLoss = loss as QuorumRow["withLoss"];
   const seen: QuorumRow = { ...ROWS[0]!, ...fresh, promisesFresh: false, withLoss };
@@ -111,6 +113,10 @@ test("a limit within the interval of a metric is undecided", () => {
     staleReadFraction: 0.02,
     staleReadInterval: [0.01, 0.03],
   };
+  /**
+   * Returns whether `row` meets the requirements ("kept"), violates them ("broken") or may do
+   * either.
+   */
   const findVerdict = (requirements: Parameters<typeof recommendQuorum>[1]) => {
     const { best, nearest } = recommendQuorum([ROWS[8]!, row], requirements);
     if (best !== undefined) return best === row ? "kept" : "other";

@@ -1,5 +1,5 @@
-// Tests how `quorum` describes a setting's shortfall: the measured value, followed by the required
-// one.
+// Tests how the `quorum` command describes a requirement that a quorum setting fails to meet: the
+// measured value, followed by the required one. "ap" is the name of a data centre.
 
 import { expect, test } from "vitest";
 import type { QuorumRequirements, Shortfall } from "../../../../bench/methods/quorum/advice.ts";

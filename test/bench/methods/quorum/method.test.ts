@@ -1,4 +1,5 @@
-// Tests the `quorum` method: its plan, and how it resumes after an interrupt.
+// Tests the `quorum` command, which sweeps over quorum settings: the runs that it plans, and how it
+// resumes after an interrupt. A run's `offer` is its load model.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -56,7 +57,8 @@ describe("an interrupted sweep", () => {
     ...TINY,
     dc: ["a:1", "b:1", "c:1"],
     wan: "10ms",
-    // The two client counts share their paced runs, because those use at most 12 clients.
+    // The two client counts share their paced runs (slower reruns with think time), because those
+    // use at most 12 clients.
     clients: [12, 24],
     readLevel: "ONE",
     writeLevel: "ONE",
@@ -105,6 +107,7 @@ describe("an interrupted sweep", () => {
   test("cannot be resumed after its latency file has changed", async () => {
     const [out, latency] = [path.join(dir, "edited"), path.join(dir, "latency.csv")];
     const writeLatencies = (maxMs: number) => {
+      // The four legs of the WARS latency model: write, acknowledgement, read and response.
       const lines = [..."WARS"].map((leg) => `${leg},0,0.1\n${leg},1,${maxMs}\n`);
       fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
     };

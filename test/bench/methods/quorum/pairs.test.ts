@@ -14,7 +14,7 @@ const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
 const LEVEL_ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
 
 describe("the consistency levels to try", () => {
-  test("survive the failure, with substitutes for levels tied to one data centre", () => {
+  test("tolerate the given failure, and replace local levels that cannot", () => {
     expect(listSurvivingLevels(THREE_CENTRES, {})).toEqual(LEVEL_ORDER);
     expect(listSurvivingLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(
       LEVEL_ORDER.slice(0, 3),
@@ -64,7 +64,7 @@ describe("the consistency levels to try", () => {
   });
 });
 
-test("each failure to survive is a run that isolates the affected nodes one by one", () => {
+test("each failure to tolerate gets its own run, which partitions the nodes away", () => {
   const cluster = createClusterSpec(1, 1, { nodes: THREE_CENTRES, replicas: THREE_CENTRES });
   const createPartition = (name: string) => ({ kind: "partition", atMs: 0, forMs: 70, of: [name] });
   expect(planLosses(cluster, { surviveCentres: 1 }, 70)).toEqual([[createPartition("ap")]]);

@@ -78,7 +78,7 @@ test.each([
   expect(advice).toContain(`Not compared: broken (${reason}).`);
 });
 
-test("if no setting has fresh reads, the lowest stale fraction must be significant", () => {
+test("if all settings are stale, one is called freshest only with a significant lead", () => {
   const micros = [100, 100, 100];
   const one = { micros, stale: [500, 620, 410] };
   expect(getAdvice({ one, two: { micros, stale: [560, 480, 590] } })).toMatch(

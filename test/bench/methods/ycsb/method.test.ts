@@ -23,8 +23,9 @@ const CLOCK_READ_NS = 5e6;
 type Observe = (event: BenchEvent, interrupt: () => void) => void;
 
 /**
- * Runs a YCSB phase in virtual time, and returns each estimate together with the time that actually
- * remained.
+ * Runs a YCSB phase in virtual time, and returns each estimate of the remaining time
+ * (`remainingMs`) together with the time that actually remained (`leftMs`). `spec.p` holds YCSB's
+ * `-p` properties.
  */
 async function measure(phase: PhaseName, spec: Spec, observe: Observe = () => {}) {
   const time = new VirtualTime(CLOCK_READ_NS);

@@ -7,6 +7,9 @@ import { memoryModule } from "../../../../engines/memory/memory.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { inTempDir } from "../../../engines/support/stores.ts";
 
+// A `Slicer` divides a worker's measurement into time slices, so that several workers can alternate
+// on one machine. Settling is the syncing and compacting that a store does after a run.
+
 const SYNC_NS = 5e7;
 
 test("syncs between slices count towards the store's settling time", async () => {

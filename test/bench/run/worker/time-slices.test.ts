@@ -25,7 +25,7 @@ test("each round runs every task once, in a varying order", async () => {
   expect(new Set(rounds).size).toBeGreaterThan(3);
 });
 
-test("the last remaining task stays in slices; a task that starts alone does not", async () => {
+test("the last remaining task is still time-sliced, but one that starts alone is not", async () => {
   const scheduler = new TimeSliceScheduler(new Random(1));
   const seen: string[] = [];
   await Promise.all([

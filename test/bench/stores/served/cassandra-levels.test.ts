@@ -7,6 +7,7 @@ import {
   seesWrites,
 } from "../../../../bench/stores/served/cassandra-levels.ts";
 
+// `near` is the number of replicas in the client's data centre.
 const ONE_CENTRE = { near: 3, perCentre: [3] };
 const TWO_CENTRES = { near: 3, perCentre: [3, 3] };
 

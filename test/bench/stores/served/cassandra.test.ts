@@ -5,6 +5,7 @@ import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { findUnusedPort } from "../../../support/free-port.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
+/** The default connection options: the key space, and the read and write consistency levels. */
 const USE: StoreUse = {
   space: "case",
   read: "LOCAL_QUORUM",
@@ -65,6 +66,7 @@ describe.skipIf(!NODE)("with the node at RINGBENCH_CASSANDRA", () => {
 
   test("transactions create, replace and delete records, also concurrently", async () => {
     const store = await connect({ read: "SERIAL", write: "LWT" });
+    // Creates the key space, and marks it as owned by ringbench.
     await store.claim();
     const client = store.clients[0]!;
     const key = new Uint8Array([1]);
@@ -83,6 +85,7 @@ describe.skipIf(!NODE)("with the node at RINGBENCH_CASSANDRA", () => {
     const store = await connect();
     expect(store.version).toMatch(/^(Cassandra|ScyllaDB) \d+\.\d+/);
     expect(store.notes.join()).toMatch(/commitlog_sync (periodic|batch|group)/);
+    // `promise` is the consistency guarantee: "fresh" means that reads see all acknowledged writes.
     expect(store.promise).toBe("fresh");
     await store.close();
   });

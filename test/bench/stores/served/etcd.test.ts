@@ -11,6 +11,11 @@ import { findUnusedPort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
+// A store's `promise` is its consistency guarantee for reads, and `keepsWrites` is whether it
+// guarantees that no fault loses an acknowledged write. `claim()` marks a key space as owned by
+// ringbench.
+
+/** The default connection options: the key space, and the read and write consistency levels. */
 const USE: StoreUse = {
   space: "case",
   read: "linearizable",
@@ -118,7 +123,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
     }
   });
 
-  test("a password without a user name is ignored, as meant for another store", async () => {
+  test("a password without a user name is ignored, since it is for another store", async () => {
     const store = await connect({}, `etcd://:secret@127.0.0.1:${port}`);
     expect(await store.owner()).toBe("nobody");
     await store.close();

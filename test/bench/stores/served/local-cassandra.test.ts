@@ -9,6 +9,9 @@ import type { LocalServers } from "../../../../bench/stores/served/local-servers
 import type { ServedStore } from "../../../../bench/stores/served/served-store.ts";
 import { systemClock } from "../../../../engines/storage/machine.ts";
 
+// Tests the Cassandra nodes that ringbench starts locally. A store's `claim()` creates its key
+// space and marks it as owned by ringbench. `recover()` brings the killed nodes back.
+
 const WORLD = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 

@@ -11,6 +11,10 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { pause } from "../../../support/pause.ts";
 
+// Tests the etcd members that ringbench starts locally. `cut` partitions a member from the others,
+// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
+// `keeps` preserves the data after closing.
+
 const KEY = btoa("key");
 
 let parent = "";

@@ -11,6 +11,11 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import { findPostgresFolder } from "../../../skips/skips.ts";
 import { isPortOpen } from "../../../support/free-port.ts";
 
+// Tests the PostgreSQL servers that ringbench starts locally. `cut` partitions a server from the
+// others, which requires the option `canCut`, and `recover` undoes kills, pauses and partitions.
+// The option `keeps` preserves the data after closing. A store's `claim()` creates its table, and
+// `promise` is its consistency guarantee for reads.
+
 const KEY = new Uint8Array([1]);
 const IS_ROOT = process.getuid?.() === 0;
 
@@ -66,7 +71,7 @@ describe.skipIf(findPostgresFolder() === undefined)(
       expect(fs.readdirSync(parent)).toEqual([]);
     });
 
-    test("a promoted replica is followed by the rest, and writes it missed are lost", async () => {
+    test("the other servers follow a promoted replica; writes it missed are lost", async () => {
       const servers = await start(1, { canCut: true });
       const before = await connect(servers.address, "local");
       await before.claim();

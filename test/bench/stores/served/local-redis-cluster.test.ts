@@ -14,6 +14,10 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { watchListener } from "../../../support/free-port.ts";
 
+// Tests the Redis Cluster that ringbench starts locally. `cut` partitions a server from the others,
+// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
+// `keeps` preserves the data after closing.
+
 const WORLD = { clock: systemClock, timer: systemTimer };
 /** Enough keys for every primary to own some. */
 const KEYS = Array.from({ length: 50 }, (_, i) => Buffer.from(`user${i}`));
@@ -76,16 +80,16 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(servers.address).not.toBe(first);
       // All keys are readable, including those of the killed primary.
       await vi.waitFor(async () => expect(await getAll(store)).toEqual([1]), WAIT_OPTIONS);
-      const { gone } = await watchListener(Number(new URL(servers.address).port));
+      const { gone: listenerClosed } = await watchListener(Number(new URL(servers.address).port));
       await servers.recover();
       await putAll(store, 2);
       expect(await getAll(await connect(servers.address, { read: "replica" }))).toEqual([2]);
       await servers.close();
-      await gone;
+      await listenerClosed;
       expect(fs.readdirSync(parent)).toEqual([]);
     });
 
-    test("a replica is promoted while its primary is paused, which then follows it", async () => {
+    test("a paused primary becomes a replica of the server that replaced it", async () => {
       const servers = await start({ replicas: 1 });
       await putAll(await connect(servers.address, { write: "WAIT 1" }), 1);
       await servers.pause("redis-2");

@@ -13,6 +13,10 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { isPortOpen, watchListener } from "../../../support/free-port.ts";
 
+// Tests the Redis servers that ringbench starts locally. `cut` partitions a server from the others,
+// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
+// `keeps` preserves the data after closing.
+
 const WORLD = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 const SOURCES = new URL("../../../../", import.meta.url).href;
@@ -60,9 +64,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(store).toMatchObject({ copies: 3, durability: "group" });
       await put(store, 7);
       expect(await get(store)).toBe(7);
-      const { gone } = await watchListener(getPort(servers));
+      const { gone: listenerClosed } = await watchListener(getPort(servers));
       await servers.close();
-      await gone;
+      await listenerClosed;
       expect(fs.readdirSync(parent)).toEqual([]);
     });
 
@@ -141,7 +145,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const exited = once(child, "exit");
       child.kill("SIGKILL");
       await exited;
-      for (const { gone } of servers) await gone;
+      for (const { gone: listenerClosed } of servers) await listenerClosed;
       // The directory is no longer locked either.
       await start({ replicas: 1 });
     });
@@ -163,7 +167,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       });
     });
 
-    test("a directory with foreign files is rejected and left unchanged", async () => {
+    test("a directory with unrelated files is rejected and left unchanged", async () => {
       fs.writeFileSync(path.join(parent, "letter"), "dear");
       dir = parent;
       await expect(start({ replicas: 0 })).rejects.toMatchObject({ code: "STORE_FOREIGN" });

@@ -14,11 +14,15 @@ import { findUnusedPort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
+// A store's `promise` is its consistency guarantee for reads, and `keepsWrites` is whether it
+// guarantees that no fault loses an acknowledged write. `claim()` creates its table.
+
+/** The default connection options: the key space, and the read and write consistency levels. */
 const USE: StoreUse = { space: "case", read: "primary", write: "on", clients: 1, scans: false };
 const KEY = Buffer.from("k");
 const RELOAD = "SELECT pg_reload_conf()";
 const PASSWORD = "p@ss/word";
-/** The server refuses to run as root, so in that case it runs as the Linux user `closedPort`. */
+/** The server refuses to run as root, so in that case it runs as the Linux user `nobody`. */
 const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
 
 describe.skipIf(findPostgresFolder() === undefined)(

@@ -14,6 +14,7 @@ import { findUnusedPort } from "../../../support/free-port.ts";
 import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
+/** The default connection options: the key space, and the read and write consistency levels. */
 const USE: StoreUse = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
 
 /**
@@ -265,6 +266,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         return redisClusterKind.connect(new URL(`redis-cluster://${login}127.0.0.1:${port}`), USE);
       };
       const store = await at("me:p%40ss@");
+      // Marks the key space as owned by ringbench.
       await store.claim();
       expect(await store.owner()).toBe("ringbench");
       await store.clear();

@@ -1,4 +1,5 @@
-// The cases that every store behind `ServedStore` must pass.
+// The test cases that every adapter for an external database server (`ServedStore`) must pass.
+// Foreign data is data that ringbench did not write.
 
 import { expect, test } from "vitest";
 import {
