@@ -48,7 +48,7 @@ function computeDefaultMemtableBytes({ cacheBytes }: SettingsInput): number {
 
 const TABLE_BYTES_DEFAULT = 16 * MIB;
 /**
- * The default maximum size of level 1, in memtables. Up to about this size, it is worth merging *
+ * The default maximum size of level 1, in memtables. Up to about this size, it is worth merging
  * level 0 into all of level 1.
  */
 const LEVEL_BASE_MEMTABLES = 16;

@@ -9,7 +9,7 @@
 // A table with an in-memory image (table-image.ts) replaces these steps with one hash lookup.
 //
 // Invariants:
-//  I1. `#blocks[i]` and `#map` are set exactly as long as the cache holds them.
+//  I1. `#blocks[i]` and `#indexAndFilter` are set exactly as long as the cache holds them.
 //  I2. The file stays open as long as the table is referenced.
 //  I3. `usedBytes` is the sum of the charges of all items in the cache's CLOCK ring. It is at most
 //      the capacity, unless a single item is larger than the capacity.
@@ -65,7 +65,7 @@ export class Table implements CacheOwner {
   readonly #counters: TableCounters;
   readonly #reader: BlockReader;
   readonly #blocks: (CachedItem<Uint8Array> | undefined)[] = [];
-  #map: CachedItem<IndexAndFilter> | undefined;
+  #indexAndFilter: CachedItem<IndexAndFilter> | undefined;
   #image: TableImage | undefined;
   /**
    * The number of blocks that reads have loaded; NaN while the table is not eligible for an image.
@@ -151,7 +151,7 @@ export class Table implements CacheOwner {
   }
 
   map(): IndexAndFilter {
-    const cached = this.#map;
+    const cached = this.#indexAndFilter;
     if (cached !== undefined) {
       cached.wasUsed = true;
       return cached.content;
@@ -166,15 +166,15 @@ export class Table implements CacheOwner {
     this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
     const loaded = { index, filter: openFilter(metadata, filterBytes) };
     const sizeBytes = index.memoryBytes + filterBytes.length + 8 * metadata.blockCount;
-    this.#map = new CachedItem(loaded, this, MAP_SLOT, sizeBytes);
-    this.#cache.add(this.#map);
+    this.#indexAndFilter = new CachedItem(loaded, this, MAP_SLOT, sizeBytes);
+    this.#cache.add(this.#indexAndFilter);
     return loaded;
   }
 
   /** Reads and verifies index and filter again, even if they are cached. */
   reload(): void {
-    if (this.#map !== undefined) this.#cache.remove(this.#map);
-    this.#map = undefined;
+    if (this.#indexAndFilter !== undefined) this.#cache.remove(this.#indexAndFilter);
+    this.#indexAndFilter = undefined;
     this.map();
   }
 
@@ -226,7 +226,7 @@ export class Table implements CacheOwner {
   }
 
   evict(slot: number): void {
-    if (slot === MAP_SLOT) this.#map = undefined;
+    if (slot === MAP_SLOT) this.#indexAndFilter = undefined;
     else this.#blocks[slot] = undefined;
   }
 
@@ -239,8 +239,8 @@ export class Table implements CacheOwner {
   /** Removes the table's data from the cache. */
   forget(): void {
     assert(this.references === 0, "I2: a table must have no references when it is closed");
-    if (this.#map !== undefined) this.#cache.remove(this.#map);
-    this.#map = undefined;
+    if (this.#indexAndFilter !== undefined) this.#cache.remove(this.#indexAndFilter);
+    this.#indexAndFilter = undefined;
     this.dropImage();
     this.#forgetBlocks();
   }
