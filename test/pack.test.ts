@@ -151,7 +151,7 @@ async function runLibraryExamples(projectDir: string): Promise<void> {
   await expect(runTest("0.001 ns")).rejects.toMatchObject(failed);
 }
 
-const isInstalled = process.env.RINGBENCH_INSTALL === "1";
+const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
 const SOURCES = ["a tarball", "a Git URL"] as const;
 
 const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, source }))).filter(
@@ -178,7 +178,7 @@ async function installFromReadme(source: string, projectDir: string, env: NodeJS
   expect(existsSync(join(projectDir, "node_modules", ".bin", "ringbench"))).toBe(true);
 }
 
-const whenInstalled = describe.skipIf(!isInstalled).each(INSTALLS);
+const whenInstalled = describe.skipIf(!isInstallEnabled).each(INSTALLS);
 
 whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, source }) => {
   let dir = "";
@@ -231,7 +231,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     expect(stdout).toBe("all\n");
   });
 
-  test("a user engine that tsc compiles to CommonJS conforms", async () => {
+  test("a user engine that tsc compiles to CommonJS passes conformance tests", async () => {
     await checkCommonJsProject(projectDir);
   });
 
@@ -390,7 +390,7 @@ whenNightly("nightly: a user-defined engine", () => {
 });
 
 whenNightly("nightly: a user-defined store", () => {
-  test("conforms", () => {
+  test("passes the conformance checks for stores", () => {
     const address = `./tiny-store.ts#files://${tempDir}/records`;
     expect(runRingbench("stores", "conform", "--store", address)).toMatch(/^(pass .*\n){5}$/);
   });

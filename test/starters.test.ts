@@ -83,91 +83,99 @@ const STORE = `exports.Store = class extends Map {
 /** Makes a read take a millisecond instead of a microsecond. */
 const SLOWDOWN = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);";
 
-const isInstalled = process.env.RINGBENCH_INSTALL === "1";
+const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
 
 /** Each test installs packages three times, concurrently with all other tests. */
 const LONG_TIMEOUT = { timeout: 1_800_000 };
 
-describe.skipIf(!isInstalled)("starters from the tarball (RINGBENCH_INSTALL)", LONG_TIMEOUT, () => {
-  beforeAll(async () => {
-    tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
-    // Pack a copy, because other tests build in the checkout at the same time.
-    const copy = path.join(tempDir, "sources");
-    const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
-    for (const file of listed.split("\0").filter((name) => name !== "")) {
-      if (fs.existsSync(path.join(ROOT, file))) {
-        fs.cpSync(path.join(ROOT, file), path.join(copy, file));
+describe.skipIf(!isInstallEnabled)(
+  "starters from the tarball (RINGBENCH_INSTALL)",
+  LONG_TIMEOUT,
+  () => {
+    beforeAll(async () => {
+      tempDir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-starters-"));
+      // Pack a copy, because other tests build in the checkout at the same time.
+      const copy = path.join(tempDir, "sources");
+      const listed = await shell(ROOT, "git ls-files -z --cached --others --exclude-standard");
+      for (const file of listed.split("\0").filter((name) => name !== "")) {
+        if (fs.existsSync(path.join(ROOT, file))) {
+          fs.cpSync(path.join(ROOT, file), path.join(copy, file));
+        }
       }
-    }
-    await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
-    fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
-    await shell(copy, "npm pack --pack-destination ..");
-    await shell(tempDir, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
-    // The projects must not depend on the sources or on the tarball's original location.
-    await shell(tempDir, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
-  });
-  afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
-
-  test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
-    await runRingbenchNew(tempDir, "engine mine");
-    const dir = path.join(tempDir, "mine");
-    await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
-    const { clone, out } = await runWorkflow(dir);
-    expect(out).toMatch(/^pass +R6 /m);
-    const [report] = fs.globSync("results/*/report.html", { cwd: clone });
-    expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
-    expect(await shell(clone, "git status --porcelain")).toBe("");
-
-    // The CommonJS starter has the same dependencies, so reuse the installed ones.
-    await runRingbenchNew(tempDir, "engine common --type commonjs");
-    const common = path.join(tempDir, "common");
-    fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
-    expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
-    expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
-  });
-
-  const withEachNpm = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1").for(NPM_VERSIONS);
-
-  withEachNpm("nightly: the manual's commands work with npm %i", async (npm, { expect }) => {
-    // Use a separate directory, or npx would find the ringbench installed for the other tests.
-    const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
-    try {
-      fs.cpSync(path.join(tempDir, "packed"), dir, { recursive: true });
-      const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
-      const commands = readCommands(readText("docs/starting-a-project.md"), "# Starting a project");
-      expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
-      expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
-      expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
-    } finally {
-      fs.rmSync(dir, { recursive: true, force: true });
-    }
-  });
-
-  test.concurrent("the gate starter passes its CI and detects a slowdown", async ({ expect }) => {
-    const dir = path.join(tempDir, "store");
-    fs.mkdirSync(dir);
-    fs.writeFileSync(path.join(dir, "index.js"), STORE);
-    await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
-    await runRingbenchNew(dir, "gate .");
-    const gateDir = path.join(dir, "perf-gate");
-    edit(
-      path.join(gateDir, "gated-engine.js"),
-      ["// const { Store }", "const { Store }"],
-      ["new Map()", "new Store()"],
-    );
-    const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
-    edit(path.join(gateDir, "gate.sh"), ["fillrandom,readrandom", short]);
-    await shell(gateDir, `${LOCK}; ${COMMIT}`);
-    // The commit that adds the gate has no baseline, so noise cannot make it fail.
-    const { clone, out } = await runWorkflow(dir);
-    expect(out).toMatch(/^new/m);
-
-    await shell(clone, "git switch -q -c slower");
-    edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
-    await shell(clone, COMMIT);
-    await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
-      code: 1,
-      stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
+      await shell(ROOT, `"${process.execPath}" scripts/build.ts "${copy}/dist"`);
+      fs.writeFileSync(path.join(copy, "scripts", "prepare.js"), "");
+      await shell(copy, "npm pack --pack-destination ..");
+      await shell(tempDir, "echo {} > package.json; npm install --omit=optional ./ringbench-*.tgz");
+      // The projects must not depend on the sources or on the tarball's original location.
+      await shell(tempDir, "rm -r sources; mkdir packed; mv ringbench-*.tgz packed");
     });
-  });
-});
+    afterAll(() => fs.rmSync(tempDir, { recursive: true, force: true }));
+
+    test.concurrent("the engine starter passes its CI and writes a report", async ({ expect }) => {
+      await runRingbenchNew(tempDir, "engine mine");
+      const dir = path.join(tempDir, "mine");
+      await shell(dir, `${LOCK}; git init -q; ${COMMIT}`);
+      const { clone, out } = await runWorkflow(dir);
+      // R6 is the durability rule of the conformance suite (docs/own-engine.md).
+      expect(out).toMatch(/^pass +R6 /m);
+      const [report] = fs.globSync("results/*/report.html", { cwd: clone });
+      expect(fs.readFileSync(path.join(clone, report!), "utf8")).toContain("mine");
+      expect(await shell(clone, "git status --porcelain")).toBe("");
+
+      // The CommonJS starter has the same dependencies, so reuse the installed ones.
+      await runRingbenchNew(tempDir, "engine common --type commonjs");
+      const common = path.join(tempDir, "common");
+      fs.renameSync(path.join(clone, "node_modules"), path.join(common, "node_modules"));
+      expect(await shell(common, "npm test -- --filter basics")).toMatch(/^pass .*basics/m);
+      expect(fs.readFileSync(path.join(common, "dist", "engine.js"), "utf8")).toContain("require(");
+    });
+
+    const withEachNpm = test.skipIf(process.env.RINGBENCH_NIGHTLY !== "1").for(NPM_VERSIONS);
+
+    withEachNpm("nightly: the manual's commands work with npm %i", async (npm, { expect }) => {
+      // Use a separate directory, or npx would find the ringbench installed for the other tests.
+      const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-manual-"));
+      try {
+        fs.cpSync(path.join(tempDir, "packed"), dir, { recursive: true });
+        const env = await installNpm(npm, path.join(dir, "npm"), createUserEnvironment());
+        const commands = readCommands(
+          readText("docs/starting-a-project.md"),
+          "# Starting a project",
+        );
+        expect(await shell(dir, commands.join("\n"), env)).toMatch(/^pass +R6 /m);
+        expect(await shell(dir, "mine/node_modules/.bin/node --version")).toMatch(/^v26\./);
+        expect(fs.globSync("mine/results/*/report.html", { cwd: dir })).toHaveLength(1);
+      } finally {
+        fs.rmSync(dir, { recursive: true, force: true });
+      }
+    });
+
+    test.concurrent("the gate starter passes its CI and detects a slowdown", async ({ expect }) => {
+      const dir = path.join(tempDir, "store");
+      fs.mkdirSync(dir);
+      fs.writeFileSync(path.join(dir, "index.js"), STORE);
+      await shell(dir, `npm init -y; git init -q -b main; ${COMMIT}`);
+      await runRingbenchNew(dir, "gate .");
+      const gateDir = path.join(dir, "perf-gate");
+      edit(
+        path.join(gateDir, "gated-engine.js"),
+        ["// const { Store }", "const { Store }"],
+        ["new Map()", "new Store()"],
+      );
+      const short = "readrandom --operations 100000000 --warmup 10 --max-time 0.2";
+      edit(path.join(gateDir, "gate.sh"), ["fillrandom,readrandom", short]);
+      await shell(gateDir, `${LOCK}; ${COMMIT}`);
+      // The commit that adds the gate has no baseline, so noise cannot make it fail.
+      const { clone, out } = await runWorkflow(dir);
+      expect(out).toMatch(/^new/m);
+
+      await shell(clone, "git switch -q -c slower");
+      edit(path.join(clone, "index.js"), ["return", `${SLOWDOWN}\n    return`]);
+      await shell(clone, COMMIT);
+      await expect(shell(path.join(clone, "perf-gate"), "npm run gate")).rejects.toMatchObject({
+        code: 1,
+        stdout: expect.stringMatching(/readrandom opsPerSec .* regressed/),
+      });
+    });
+  },
+);

@@ -26,7 +26,7 @@ import { checkVocabulary, KEPT_NAMES } from "./tidy/vocabulary-rules.ts";
 
 const texts = readCheckout();
 const sources = new Map([...texts].filter(([path]) => path.endsWith(".ts")));
-const facts = parseSourceFiles(sources);
+const parsedFiles = parseSourceFiles(sources);
 const packageJson = readText("package.json");
 const manifest = JSON.parse(packageJson) as Manifest;
 
@@ -38,7 +38,7 @@ function expectNone(problems: readonly Problem[]): void {
 describe("the checkout is tidy", () => {
   test("all source files were read", () => {
     expect(sources.has("engines/engine.ts")).toBe(true);
-    expect(facts.length).toBe(sources.size);
+    expect(parsedFiles.length).toBe(sources.size);
   });
 
   test("no to-do markers, stray characters, machine paths or registry hosts", () => {
@@ -54,73 +54,76 @@ describe("the checkout is tidy", () => {
   });
 
   test("no file is over 600 lines, and no function over 70", () => {
-    expectNone(checkSizes(facts));
+    expectNone(checkSizes(parsedFiles));
   });
 
   test("no enum, namespace, default export or export *", () => {
-    expectNone(checkSyntax(facts, DEFAULT_EXPORT_FILES));
+    expectNone(checkSyntax(parsedFiles, DEFAULT_EXPORT_FILES));
   });
 
-  test("no identifier or file name has a retired word", () => {
-    expectNone(checkVocabulary(facts, KEPT_NAMES));
+  test("no identifier or file name has a word that the project's vocabulary bans", () => {
+    expectNone(checkVocabulary(parsedFiles, KEPT_NAMES));
   });
 
   test("a test that can be skipped names its prerequisite", () => {
-    expectNone(checkSkipNames(facts));
+    expectNone(checkSkipNames(parsedFiles));
   });
 
   test("imports point one way between the top-level folders", () => {
-    expectNone(checkDirections(facts));
+    expectNone(checkDirections(parsedFiles));
   });
 
   test("no import cycles", () => {
-    expectNone(checkImportCycles(facts));
-    expectNone(checkFolderCycles(facts));
+    expectNone(checkImportCycles(parsedFiles));
+    expectNone(checkFolderCycles(parsedFiles));
   });
 
-  test("an agent cannot import the fault commands, which only the runner may run", () => {
+  test("a remote load generator (agent) cannot import the code that runs fault commands", () => {
     expect(sources.has("bench/faults/command.ts")).toBe(true);
     expect(sources.has("bench/cli/commands/agent.ts")).toBe(true);
     for (const agent of ["bench/agents/agent.ts", "bench/cli/agent-main.ts"]) {
-      expectNone(checkUnreachable(facts, agent, "bench/faults/command.ts"));
+      expectNone(checkUnreachable(parsedFiles, agent, "bench/faults/command.ts"));
     }
   });
 
   test("a worker starts without the result schemas, which are slow to load", () => {
     const [worker, schemas] = ["bench/run/execute-run.ts", "reports/model/result.ts"];
     expect([sources.has(worker), sources.has(schemas)]).toEqual([true, true]);
-    const atStart = facts.map((file) => {
+    const atStart = parsedFiles.map((file) => {
       return { ...file, imports: file.imports.filter(({ kind }) => kind !== "dynamic") };
     });
     expectNone(checkUnreachable(atStart, worker, schemas));
   });
 
   test("only designated modules use clocks, randomness, I/O, processes and threads", () => {
-    expectNone(checkBans(facts, BANS));
+    expectNone(checkBans(parsedFiles, BANS));
   });
 
   test("the library does not print, exit, handle signals or modify its host process", () => {
-    expectNone(checkHost(facts, HOST_EXEMPTIONS));
+    expectNone(checkHost(parsedFiles, HOST_EXEMPTIONS));
   });
 
   test("no dead exports and no dead files", () => {
     const files = [...findEntryFiles(packageJson + readText(".ci/run")), "vitest.config.ts"];
     expectNone(
-      checkExports(facts, { files, forTests: TEST_ONLY_EXPORT_FILES.map(({ path }) => path) }),
+      checkExports(parsedFiles, {
+        files,
+        forTests: TEST_ONLY_EXPORT_FILES.map(({ path }) => path),
+      }),
     );
   });
 
   test("packages are declared where they are used, and used where they are declared", () => {
-    expectNone(checkPackages(facts, manifest));
+    expectNone(checkPackages(parsedFiles, manifest));
   });
 
   test("optional native engines are imported dynamically, in engines/native/", () => {
-    expectNone(checkOptional(facts, manifest, "engines/native/"));
+    expectNone(checkOptional(parsedFiles, manifest, "engines/native/"));
   });
 
   test("peer dependencies are imported dynamically too, each in one place", () => {
     const { "@napi-rs/canvas": canvas = "", ...drivers } = manifest.peerDependencies ?? {};
-    const shipped = facts.filter(({ path }) => !/^(test|scripts)\//.test(path));
+    const shipped = parsedFiles.filter(({ path }) => !/^(test|scripts)\//.test(path));
     for (const [optionalDependencies, home] of [
       [drivers, "bench/stores/served/"],
       [{ "@napi-rs/canvas": canvas }, "reports/files/draw-charts.ts"],

@@ -20,8 +20,8 @@ export class VirtualTime implements Clock, Timer {
   #order = 0;
   #entries: Entry[] = [];
 
-  constructor(readingNs = 20) {
-    this.readCostNs = readingNs;
+  constructor(readCostNs = 20) {
+    this.readCostNs = readCostNs;
   }
 
   now(): number {
@@ -43,6 +43,7 @@ export class VirtualTime implements Clock, Timer {
     void Promise.resolve().then(callback);
   }
 
+  /** Runs the callback in the next event-loop tick. */
   nextTurn(callback: () => void): void {
     this.#add(this.#nowNs + TICK_NS, callback);
   }
@@ -68,10 +69,10 @@ export class VirtualTime implements Clock, Timer {
   /** Runs timers until the promise settles. Throws if no work is left before then. */
   async runUntil<T>(promise: Promise<T>): Promise<T> {
     let settled = false;
-    const mark = () => {
+    const markSettled = () => {
       settled = true;
     };
-    promise.then(mark, mark);
+    promise.then(markSettled, markSettled);
     await drainMicrotasks();
     while (!settled) {
       let entry = this.#takeEarliest();

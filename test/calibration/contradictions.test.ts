@@ -16,6 +16,7 @@ import {
 import { type Defect, generateResult, nameStore, type Store } from "./stores.ts";
 
 const RESULTS = 2000;
+/** Defects that make a store's rows unusable. "blind": finds no keys. "no clock": took no time. */
 const DEFECTS: readonly Defect[] = [
   "blind",
   "errors",
@@ -31,6 +32,7 @@ function generateCase(random: Random) {
     return {
       speed: pick([1, 1, 1.03, 1.2, 2, 10]),
       noise: pick([0.005, 0.05, 0.05, 0.25]),
+      // Time of pending compactions relative to the run, and p99 latency relative to the mean.
       debt: pick([0, 0, 0.3, 20]),
       tail: pick([2, 3, 50]),
       ...(random.nextDouble() < 0.15 && { defect: pick(DEFECTS) }),
@@ -62,6 +64,10 @@ function areDifferent(a: number | undefined, b: number | undefined): boolean {
   return a !== undefined && b !== undefined && Math.abs(a / b - 1) > 1e-3;
 }
 
+/**
+ * An answer's `leads` are the pairs of stores that it ranks apart, and `used` lists the stores
+ * whose rows it accepts.
+ */
 function findContradictions(one: Answer, other: Answer): string[] {
   const found = one.leads.flatMap(({ better, worse, factor }) => {
     const same = other.leads.find((lead) => lead.better === better && lead.worse === worse);

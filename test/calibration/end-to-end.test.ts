@@ -1,5 +1,6 @@
 // Sends a few stores with known properties through the real commands. No verdict here depends on
-// the speed of the machine: the runs are in virtual time, or their rows are unusable.
+// the speed of the machine: the runs are in virtual time, or their rows are unusable. A claim is an
+// assertion about the results, written in the experiment file.
 
 import fs from "node:fs";
 import path from "node:path";

@@ -1,5 +1,6 @@
-// Measures how often each output ranks stores wrongly, using generated results in which the true
-// speeds are known. Trial i uses seed i. docs/statistics.md must show exactly these rates.
+// Measures how often each output (report, results site, claims and `choose`) ranks stores wrongly,
+// using generated results in which the true speeds are known. Trial i uses seed i.
+// docs/statistics.md must show exactly these rates.
 
 import fs from "node:fs";
 import { expect, test } from "vitest";
@@ -53,6 +54,7 @@ function listEqualStores(count: number): Store[] {
   return Array.from({ length: count }, () => ({ speed: 1 }));
 }
 
+/** An answer's `leads` are the pairs of stores that it ranks apart. */
 const ordersAnyPair = ({ leads }: Answer) => leads.length > 0;
 
 test.each([
@@ -119,7 +121,8 @@ test.each([
   expectOnPage(`a lead of ${Math.round(100 * (speed - 1))} %`, runs, percentages);
 });
 
-// This output decodes histograms, which is too slow to cover every row of the docs table.
+// The recommendation of `run` decodes histograms, which is too slow to cover every row of the docs
+// table.
 test("`run` rarely recommends one of several equal settings, and finds a 20 % lead", () => {
   for (const [count, runs] of [
     [2, 3],

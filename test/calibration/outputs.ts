@@ -63,10 +63,12 @@ export function queryReport(result: Result): Answer {
   return { leads, values, ...(ranked.length > 0 && { used: [...values.keys()] }) };
 }
 
+/** `makerOf` declares the measured stores that the publisher develops. */
 const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
 /** Returns the ranking on a results site, whose lists name only the stores that may be first. */
 export function querySite(result: Result): Answer {
+  // A sealed result has a valid content hash. `standings` has one ranking per comparison set.
   const [ranking] = summariseResult({ result, publisher: PUBLISHER, isSealed: true }).standings;
   const { leaders = [], stores: all = [] } = ranking ?? {};
   const stores = all.filter(({ problem }) => problem === undefined);
@@ -114,7 +116,10 @@ export function queryAdvice(result: Result): Answer {
   return { leads: others.map((worse) => ({ better, worse })) };
 }
 
-/** Returns the ranking of `run RESULT`, assuming that the repeat reproduced the original rows. */
+/**
+ * Returns the ranking of `ringbench run RESULT`, which repeats a saved result, assuming that the
+ * repeat reproduced the original rows.
+ */
 export function queryRepeat(result: Result): Answer {
   const { pairs } = findAgreement(result, result.rows);
   const leads = pairs.flatMap(({ a, b, now: { verdict, ratio } }) => {
@@ -130,12 +135,13 @@ export function toPublishedResult(result: Result): Result {
 }
 
 /**
- * Returns the ranking of `choose` and `start` at their final check, which is allotted 80 % of their
- * error rate.
+ * Returns the ranking of the `choose` and `start` commands at the last check of their sequential
+ * test, which is allotted 80 % of the error rate.
  */
 export function queryChoose(result: Result): Answer {
   const records = listStores(result).map((name) => {
     const rows = result.rows.filter(({ engine }) => engine === name);
+    // `starts` are the engine's trials.
     const starts = rows.map((row) => ({ rows: new Map([[WORKLOAD, row]]) }));
     return { engine: { name, engine: name, settings: {} }, starts };
   });
@@ -146,7 +152,10 @@ export function queryChoose(result: Result): Answer {
   };
 }
 
-/** Evaluates one claim for each pair of stores. A failed claim also identifies a winner. */
+/**
+ * Evaluates one claim (an assertion such as "a p99 < b") for each pair of stores. A failed claim
+ * also identifies a winner.
+ */
 export function queryClaims(result: Result): Answer {
   const [metric, sign] = isOpenLoop(result) ? ["p99", "<"] : ["settledOpsPerSec", ">"];
   const cells = groupIntoCells(result.rows);
@@ -155,6 +164,7 @@ export function queryClaims(result: Result): Answer {
   const leads = evaluateClaims(given, cells).flatMap(({ verdict, measured }, i) => {
     return verdict === "undecided" ? [] : [makeLead(...pairs[i]!, verdict === "holds", measured!)];
   });
+  // A claim against a constant reveals each store's measured value.
   const levels = evaluateClaims(
     listStores(result).map((name) => ({
       claim: `${name} ${metric} ${sign} 1${sign === "<" ? " s" : ""}`,

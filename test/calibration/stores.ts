@@ -7,6 +7,7 @@ import { makeResult, makeRow } from "../reports/fixture.ts";
 
 export const WORKLOAD = "workloada";
 
+/** "blind": the store finds no keys. "no clock": the run has no elapsed time. */
 export type Defect = "blind" | "errors" | "crash" | "interrupted" | "time limit" | "no clock";
 
 export interface Store extends KnownStore {

@@ -148,12 +148,12 @@ describe("the documented defaults and ranges match the code", () => {
       seen.push(name);
       expect(parseNumber(defaultText), name).toBe(limits[name as keyof typeof limits]);
       const [from, max] = range.replace("above ", "").split(" to ").map(parseNumber);
-      const isOpen = range.startsWith("above ");
+      const excludesMin = range.startsWith("above ");
       const tryWith = (value: number) =>
         getErrorCode(() => resolveClientLimits({ ...base, [name]: value }));
-      expect(tryWith(isOpen ? 0.001 : from!), name).toBe("accepted");
+      expect(tryWith(excludesMin ? 0.001 : from!), name).toBe("accepted");
       expect(tryWith(max!), name).toBe("accepted");
-      expect(tryWith(isOpen ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");
+      expect(tryWith(excludesMin ? 0 : from! - 1), name).toBe("CLUSTER_SETTINGS");
       expect(tryWith(max! + 1), name).toBe("CLUSTER_SETTINGS");
     }
     expect(seen.sort()).toEqual(Object.keys(limits).sort());

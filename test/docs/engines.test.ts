@@ -26,6 +26,7 @@ function formatExpectedCells(supports: Capabilities): string[] {
     formatYesNo(supports.snapshot),
     formatYesNo(supports.checkpoint),
     formatYesNo(supports.compact),
+    // How many of the threads that share a store may write to it.
     { all: "all", readers: "one", none: "cannot be shared" }[supports.threads ?? "none"],
   ];
 }

@@ -21,8 +21,9 @@ function formatRow({
 }
 
 /**
- * Lists the targets that support a setting or, if that list is shorter, the targets that do not.
- * Targets without a store are never listed as exceptions.
+ * Lists the targets (what an experiment runs on, such as an engine or a cluster) that support a
+ * setting or, if that list is shorter, the targets that do not. Targets that only compute results,
+ * without a store, are never listed as exceptions.
  */
 function formatTargets(targets: readonly TargetKind[] = STORE_TARGETS): string {
   const unsupported = STORE_TARGETS.filter((each) => !targets.includes(each));

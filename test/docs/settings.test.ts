@@ -33,6 +33,7 @@ const settingRows = modules.flatMap((module) =>
   ]),
 );
 
+/** A profile is a named group of an engine's settings, and `why` says when it helps. */
 const profileRows = modules.flatMap((module) =>
   getDeclaredProfiles(module, CACHE_BYTES).map((profile) => [
     `\`${module.name}\``,

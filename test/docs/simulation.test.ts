@@ -12,7 +12,7 @@ const EXAMPLES = [...PAGE.matchAll(/^ {4}\$ npm run -s ringbench -- (.+)\n((?: {
 const stripTimings = (text: string): string =>
   text.replace(/ in [\d.]+ s| \(\S+ per second\)/g, "");
 
-test("the page shows a digest", () => {
+test("the page shows the digest (hash of the execution) of a simulated run", () => {
   expect(EXAMPLES.map(({ output }) => output).join("")).toMatch(/digest +[0-9a-f]{16}/);
 });
 

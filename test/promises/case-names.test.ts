@@ -12,7 +12,7 @@ const CASES = [...conformanceCases(), ...POLICY_CASES];
 
 const selectNames = (filter: string) => selectCases(CASES, filter).map(({ name }) => name);
 
-test("a part of a former name selects the renamed case", () => {
+test("a substring of a former name selects the renamed case", () => {
   expect(selectNames("awkward keys stay apart")).toEqual([
     "basics: edge-case keys stay distinct (0xFF, zeros, prefixes, invalid UTF-8)",
   ]);

@@ -56,7 +56,7 @@ async function expectReport(dir: string): Promise<string> {
 /** The check for each entry of an archive, by path. Stores are checked separately. */
 const CHECKS: Record<string, readonly [what: string, check: (file: string) => Promise<void>]> = {
   "results/first": [
-    "a result can be rendered as a report and compared by the gate",
+    "a result can be rendered as a report and compared by the regression gate",
     async (dir) => {
       const page = await expectReport(dir);
       const top = page.slice(page.indexOf('id="verdict"'), page.indexOf("<section"));
@@ -85,9 +85,10 @@ const CHECKS: Record<string, readonly [what: string, check: (file: string) => Pr
     },
   ],
   "results/choose": [
-    "the report of `choose` shows the stored answer",
+    "the report of the `choose` command shows its stored recommendation",
     async (dir) => {
       const { choices } = JSON.parse(fs.readFileSync(path.join(dir, "result.json"), "utf8"));
+      // `choices` has one recommendation per workload, here the workload "mix".
       const { engines, text } = choices.mix.answer;
       expect(engines).toEqual(["memory"]);
       expect(await expectReport(dir)).toContain(text);
@@ -171,27 +172,27 @@ async function expectServed(dir: string): Promise<void> {
 }
 
 describe.each(RELEASES)("data written by release $commit", (release) => {
-  const home = path.join(root, release.commit);
+  const releaseDir = path.join(root, release.commit);
   beforeAll(() => {
-    fs.mkdirSync(home);
-    unpackRelease(release, home);
+    fs.mkdirSync(releaseDir);
+    unpackRelease(release, releaseDir);
   });
 
   const written = listArchiveEntries(release);
   const stores = written.filter((name) => /^stores\/[^/]+$/.test(name));
   test.each(stores)("%s is intact", async (name) => {
-    await expectIntact(path.basename(name).replace(/-.*/, ""), path.join(home, name));
+    await expectIntact(path.basename(name).replace(/-.*/, ""), path.join(releaseDir, name));
   });
 
   test.each([
     ["lsm 2", {}],
-    ["lsm 2", { tiered: true, filterBitsByRun: true }],
+    ["lsm 2", { tiered: true, filterBitsByRun: true }], // Filter sizes vary by sorted run.
     ["lsm 3", { filter: "fuse" }],
   ])(
     "an lsm store stays readable while it is rewritten in format %s with %o",
     async (expectedFormat, settings) => {
-      const dir = fs.mkdtempSync(path.join(home, "written-again-"));
-      fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
+      const dir = fs.mkdtempSync(path.join(releaseDir, "written-again-"));
+      fs.cpSync(path.join(releaseDir, "stores", "lsm"), dir, { recursive: true });
       const readFormatMarker = () => fs.readFileSync(path.join(dir, "ENGINE"), "utf8");
       const before = readFormatMarker();
       const engine = await openEngine("lsm", { dir, settings: { ...settings } });
@@ -219,8 +220,8 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
   test.each(policies)(
     "an lsm store stays intact while writes compact its old tables away: %o",
     async (policy) => {
-      const dir = fs.mkdtempSync(path.join(home, "written-on-"));
-      fs.cpSync(path.join(home, "stores", "lsm"), dir, { recursive: true });
+      const dir = fs.mkdtempSync(path.join(releaseDir, "written-on-"));
+      fs.cpSync(path.join(releaseDir, "stores", "lsm"), dir, { recursive: true });
       const old = fs.readdirSync(dir).filter((name) => name.endsWith(".sst"));
       expect(old).not.toEqual([]);
       const settings = { ...policy, memtableBytes: 65_536 };
@@ -247,7 +248,7 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
   });
   test.each(others.map((name) => [CHECKS[name]?.[0] ?? `${name} has no check`, name]))(
     "%s",
-    async (_, name) => await CHECKS[name]![1](path.join(home, name)),
+    async (_, name) => await CHECKS[name]![1](path.join(releaseDir, name)),
   );
 });
 

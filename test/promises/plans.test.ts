@@ -1,6 +1,6 @@
-// Checks that each measuring command produces the plan and the rows recorded in plans/, and opens
-// and loads the recorded number of stores. `choose`, `quorum` and `start` are checked in their own
-// tests.
+// Checks that each measuring command produces the plan (its list of runs) and the result rows
+// recorded in plans/, and opens and loads the recorded number of stores. The commands `choose`,
+// `quorum` and `start` are checked in their own tests.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -20,7 +20,10 @@ async function expectRecordedOutput(name: string, ...args: readonly string[]): P
   await expectAsRecorded(name, { exit, document, stores: engine.take() });
 }
 
-/** An experiment that is only planned (--dry-run), so its size costs nothing. */
+/**
+ * An experiment that is only planned (--dry-run), so its size costs nothing. Each entry of `parts`
+ * is a sub-experiment, and a list of values is a sweep.
+ */
 const PLANNED = `
 seed: 3
 parts:

@@ -1,5 +1,5 @@
-// Snapshots of a measuring command's plan and result rows, one per line, without the fields that
-// depend on timing or on the machine. A change to the command then shows up as a diff.
+// Snapshots of a measuring command's planned runs and result rows, one per line, without the fields
+// that depend on timing or on the machine. A change to the command then shows up as a diff.
 
 import fs from "node:fs";
 import path from "node:path";
@@ -26,7 +26,10 @@ const OMITTED_FIELDS = new Set([
   "predictedStaleFraction",
 ]);
 
-/** Fields that are also omitted for runs with a time limit. */
+/**
+ * Fields that are also omitted for runs with a time limit. `cutShortOf` is the requested number of
+ * operations of a run that the limit ended early.
+ */
 const COUNT_FIELDS = new Set(["operations", "succeeded", "perOperation", "cutShortOf"]);
 
 interface Recorded {

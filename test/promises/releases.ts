@@ -9,8 +9,11 @@ const RELEASES_DIR = path.join(import.meta.dirname, "releases");
 
 export interface Release {
   readonly commit: string;
+  /** The arguments and flags of each command. */
   readonly commands: Readonly<Record<string, readonly string[]>>;
+  /** The exported names of each entry point of the package. */
   readonly exports: Readonly<Record<string, Exports>>;
+  /** For each JSON document that a command prints: the types of each field. */
   readonly documents: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>>;
 }
 

@@ -1,6 +1,8 @@
-// `run` reuses the work of earlier releases. Journals identify a run by the names, order and values
-// of its fields, and kept stores by the keys of their description, so none of these may change.
-// Both also record the version of the package, and are deliberately not reused by another one.
+// `ringbench run` reuses the work of earlier releases: the journal of an interrupted experiment,
+// and kept stores (loaded stores that `--keep` saves for later runs). Journals identify a run by
+// the names, order and values of its fields, and kept stores by the keys of their description, so
+// none of these may change. Both also record the version of the package, and are deliberately not
+// reused by another version.
 //
 // Each archive in runs/ has two experiment files, and what its release wrote for them:
 //
@@ -31,10 +33,11 @@ function readRows(out: string): Result["rows"] {
 }
 
 describe.each(fs.readdirSync(HOME))("%s", (archive) => {
-  test("an interrupted experiment measures only the run that its journal lacks", async () => {
+  test("an interrupted experiment measures only the run missing from its journal", async () => {
     const out = path.join(unpack(archive), "resumed");
     const lines = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8").split("\n");
-    // The first line is the plan, and the last one is incomplete.
+    // The first line is the plan, and the last line is incomplete. A row's `part` is the name of
+    // its sub-experiment.
     const rows = lines.slice(1, -1).map((line): Row => JSON.parse(line).row);
     const recorded = new Map(rows.map((row) => [row.factors?.part, row]));
     expect(recorded.size).toBe(6);
@@ -60,7 +63,8 @@ describe.each(fs.readdirSync(HOME))("%s", (archive) => {
     const { exit, err } = await cliWith({ executeTrial }, "run", `${kept}.yaml`, ...flags);
     expect(exit, err).toBe(0);
 
-    // A trial loads its store unless it gets `changes`.
+    // A trial loads its store unless it gets `changes`, the numbers of records that earlier trials
+    // inserted and deleted.
     const used = Object.fromEntries(trials.map((trial) => [trial.runs[0]!.engine, trial.kept]));
     const changes = { inserted: 0, deleted: 0 };
     expect(used, err).toMatchObject({

@@ -1,6 +1,10 @@
-// Checks that results sites written by earlier releases still build. Each archive in sites/ holds
-// the Git-tracked files of one site, including claims, a choice and a repeated run whose verdicts
-// would differ under the current rules.
+// Checks that results sites (static websites of published results) written by earlier releases
+// still build. Each archive in sites/ holds the Git-tracked files of one site. They include claims
+// (assertions about metrics), an engine recommendation and a repeated run, whose verdicts would
+// differ under the current rules.
+//
+// A result's address is the name of its file in data/. `repeats` is the address of the result that
+// it reproduces, and `--check` prints "sound" for each valid result.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
@@ -23,8 +27,8 @@ test.each(fs.readdirSync(SITES_DIR))(
   "the site in %s passes --check and builds",
   async (archive) => {
     const site = unpackSite(archive);
-    const kept = site.fileCount();
-    const addresses = Object.keys(kept).flatMap(
+    const originalFiles = site.readFiles();
+    const addresses = Object.keys(originalFiles).flatMap(
       (name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? [],
     );
     const checked = await site.run("--check");
@@ -32,12 +36,13 @@ test.each(fs.readdirSync(SITES_DIR))(
     expect(checked.out.match(/: sound/g)).toHaveLength(addresses.length);
     const built = await site.run();
     expect(built.exit, built.err).toBe(0);
-    expect(site.fileCount()).toMatchObject(kept);
+    expect(site.readFiles()).toMatchObject(originalFiles);
     for (const address of addresses) {
       const { claims = [], repeats } = JSON.parse(site.read(`data/${address}.json`));
       const page = site.read(`r/${address}.html`);
       expect(site.read("results.html")).toContain(address);
       expect(site.read("all.csv")).toContain(address);
+      // The ranking of the stores.
       expect(page).toContain('class="standing"');
       for (const { claim } of claims) expect(page).toContain(html`${claim}`.text);
       if (repeats !== undefined) expect(site.read(`r/${repeats}.html`)).toContain(address);
@@ -47,10 +52,12 @@ test.each(fs.readdirSync(SITES_DIR))(
 
 test.each(fs.readdirSync(SITES_DIR))("the site in %s accepts a new result", async (archive) => {
   const site = unpackSite(archive);
-  const kept = site.fileCount();
-  const earlier = Object.keys(kept).flatMap((name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? []);
+  const originalFiles = site.readFiles();
+  const earlier = Object.keys(originalFiles).flatMap(
+    (name) => /^data\/(.+)\.json$/.exec(name)?.[1] ?? [],
+  );
   const addresses = [...earlier, await site.add({ day: 1 })];
-  expect(site.fileCount()).toMatchObject(kept);
+  expect(site.readFiles()).toMatchObject(originalFiles);
   const checked = await site.run("--check");
   expect(checked.exit, checked.out).toBe(0);
   for (const address of addresses) {
@@ -59,7 +66,7 @@ test.each(fs.readdirSync(SITES_DIR))("the site in %s accepts a new result", asyn
   }
 });
 
-test("a claim that held only under an older method does not fail the repeated run", async () => {
+test("a claim that held only under older rules does not fail the repeated run", async () => {
   const file = path.join(unpackSite("6619346.tar.gz").dir, "data", "2026-12-26-66a21b8eab.json");
   const { exit, out } = await cli("run", file, "--out", path.join(newDir(), "again"));
   expect(out).toMatch(/^lostWrites > 0 \(also failed before\) +fails/m);

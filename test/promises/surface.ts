@@ -109,11 +109,14 @@ async function readClusterDocuments(
   }
 }
 
-/** Earlier releases had no `--schema` for these, so their fields were recorded from output. */
+/**
+ * Returns commands whose JSON fields are read from sample output, because earlier releases had no
+ * `--schema` for them.
+ */
 async function prepareSampleCommands(tempDir: string): Promise<[name: string, args: string[]][]> {
   const series = path.join(tempDir, "series.json");
-  const level = (value: number) => Array.from({ length: 40 }, (_, i) => value + (i % 3));
-  fs.writeFileSync(series, JSON.stringify([...level(100), ...level(150)]));
+  const createSegment = (value: number) => Array.from({ length: 40 }, (_, i) => value + (i % 3));
+  fs.writeFileSync(series, JSON.stringify([...createSegment(100), ...createSegment(150)]));
   const out = path.join(tempDir, "result");
   await cli(
     "engines",

@@ -1,4 +1,4 @@
-// Synthetic runs of the same workload on an engine, a cluster and Redis.
+// Synthetic runs of the same workload on a mix of store kinds: an engine, a cluster and Redis.
 
 import type { ClusterSettings, Row } from "../../reports/model/result.ts";
 import { makeRow } from "./fixture.ts";
@@ -28,12 +28,17 @@ export function makeThreeRuns(
   });
 }
 
+/** The throughput of each store, in operations per second. */
 export interface MixedRates {
   readonly engine?: number;
   readonly cluster?: number;
   readonly redis?: number;
 }
 
+/**
+ * Returns three runs of each store; `overrides` applies only to Redis. In the cluster's name,
+ * "x3 n3" means 3 nodes and 3 replicas per key.
+ */
 export function makeMixedRows(rates: MixedRates, overrides: Partial<Row> = {}): Row[] {
   const { engine = 100_000, cluster = 2000, redis = 8000 } = rates;
   return [

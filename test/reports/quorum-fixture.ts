@@ -10,7 +10,9 @@ export interface QuorumOptions {
   readonly run?: number;
   /** The number of stale reads out of 100,000. */
   readonly staleReads?: number;
+  /** The predicted fraction of stale reads. */
   readonly predicted?: number;
+  /** Overrides for any field of the row. */
   readonly over?: Partial<Row>;
 }
 
@@ -63,6 +65,7 @@ function makeStaleness(staleReads: number, predicted: number | undefined): Stale
     ...(staleReads === 0 ? {} : { behindMs: { p50: 4.5, p99: 31, max: 77 } }),
     writesMissed: staleReads,
     lostUpdates: 0,
+    // Violations of read-your-writes and of monotonic reads.
     ownWritesMissed: 0,
     readsGoneBack: 2,
     ...(predicted === undefined

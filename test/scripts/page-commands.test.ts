@@ -2,6 +2,7 @@ import fs from "node:fs";
 import { expect, test } from "vitest";
 import { adaptToMachine, findPageCommands } from "../../scripts/page-commands.ts";
 
+/** A docs page. A rival is an external program that benchmarks another store, as db_bench does. */
 const PAGE = `## One
     npm run -s ringbench -- engines --rival "/a/rival --engine=redb" \\
         --db-bench --db-bench-cache same --json   # a remark

@@ -16,7 +16,7 @@ export interface SkipReason {
   /** The name of the prerequisite in messages. */
   readonly prerequisite: string;
   /** The pattern by which a test's name states this prerequisite. */
-  readonly mark: RegExp;
+  readonly pattern: RegExp;
   /** Whether the prerequisite is available, in which case the test must not be skipped. */
   readonly present: boolean;
 }
@@ -93,59 +93,67 @@ export function listSkipReasons(env: Environment): SkipReason[] {
   return [
     {
       prerequisite: "external test data",
-      mark: /RINGBENCH_VECTORS/,
+      pattern: /RINGBENCH_VECTORS/,
       present: !!env.RINGBENCH_VECTORS,
     },
-    { prerequisite: "Chromium", mark: /chromium/i, present: hasBrowser(env) },
+    { prerequisite: "Chromium", pattern: /chromium/i, present: hasBrowser(env) },
     {
       prerequisite: "network namespaces",
-      mark: /network namespaces/i,
+      pattern: /network namespaces/i,
       present: findNamespaceProblem() === undefined,
     },
-    { prerequisite: "strace", mark: /strace/i, present: hasProgram(env, ["strace"]) },
-    { prerequisite: "ps", mark: /needs ps\b/i, present: hasProgram(env, ["ps"]) },
-    { prerequisite: "a C compiler", mark: /needs cc\b/, present: hasProgram(env, ["cc"]) },
-    { prerequisite: "db_bench", mark: /needs db_bench/i, present: hasProgram(env, ["db_bench"]) },
+    { prerequisite: "strace", pattern: /strace/i, present: hasProgram(env, ["strace"]) },
+    { prerequisite: "ps", pattern: /needs ps\b/i, present: hasProgram(env, ["ps"]) },
+    { prerequisite: "a C compiler", pattern: /needs cc\b/, present: hasProgram(env, ["cc"]) },
+    {
+      prerequisite: "db_bench",
+      pattern: /needs db_bench/i,
+      present: hasProgram(env, ["db_bench"]),
+    },
     {
       prerequisite: "rivals",
-      mark: /needs RINGBENCH_RIVALS/,
+      pattern: /needs RINGBENCH_RIVALS/,
       present: listBuiltRivals(env).length > 0,
     },
     {
       prerequisite: "Redis",
-      mark: /needs redis-server/,
+      pattern: /needs redis-server/,
       present: hasProgram(env, ["redis-server"]),
     },
-    { prerequisite: "etcd", mark: /needs etcd/, present: hasProgram(env, ["etcd"]) },
-    { prerequisite: "Cassandra", mark: /RINGBENCH_CASSANDRA/, present: !!env.RINGBENCH_CASSANDRA },
+    { prerequisite: "etcd", pattern: /needs etcd/, present: hasProgram(env, ["etcd"]) },
+    {
+      prerequisite: "Cassandra",
+      pattern: /RINGBENCH_CASSANDRA/,
+      present: !!env.RINGBENCH_CASSANDRA,
+    },
     {
       prerequisite: "a Cassandra installation",
-      mark: /CASSANDRA_HOME/,
+      pattern: /CASSANDRA_HOME/,
       present: !!env.CASSANDRA_HOME,
     },
     {
       prerequisite: "PostgreSQL",
-      mark: /needs PostgreSQL/,
+      pattern: /needs PostgreSQL/,
       present: findPostgresFolder() !== undefined,
     },
-    { prerequisite: "root", mark: /needs root\b/, present: process.getuid?.() === 0 },
-    { prerequisite: "/proc", mark: /needs \/proc/, present: hasProc() },
-    { prerequisite: "GNU dd", mark: /needs GNU dd/, present: hasGnuDd() },
-    { prerequisite: "rocksdb", mark: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
-    { prerequisite: "a disk", mark: /needs a disk/, present: findDiskFolder(env) !== undefined },
-    { prerequisite: "control groups", mark: /needs control groups/i, present: canLimitMemory() },
-    { prerequisite: "taskset", mark: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
+    { prerequisite: "root", pattern: /needs root\b/, present: process.getuid?.() === 0 },
+    { prerequisite: "/proc", pattern: /needs \/proc/, present: hasProc() },
+    { prerequisite: "GNU dd", pattern: /needs GNU dd/, present: hasGnuDd() },
+    { prerequisite: "rocksdb", pattern: /needs rocksdb/, present: existsSync(ROCKSDB_PACKAGE) },
+    { prerequisite: "a disk", pattern: /needs a disk/, present: findDiskFolder(env) !== undefined },
+    { prerequisite: "control groups", pattern: /needs control groups/i, present: canLimitMemory() },
+    { prerequisite: "taskset", pattern: /needs taskset/i, present: hasProgram(env, ["taskset"]) },
     {
       prerequisite: "an older Node",
-      mark: /needs an older Node/,
+      pattern: /needs an older Node/,
       present: findOlderNode(env) !== undefined,
     },
     {
       prerequisite: "package installation",
-      mark: /RINGBENCH_INSTALL/,
+      pattern: /RINGBENCH_INSTALL/,
       present: env.RINGBENCH_INSTALL === "1",
     },
-    { prerequisite: "nightly", mark: /nightly/i, present: env.RINGBENCH_NIGHTLY === "1" },
+    { prerequisite: "nightly", pattern: /nightly/i, present: env.RINGBENCH_NIGHTLY === "1" },
   ];
 }
 
@@ -161,7 +169,7 @@ export function checkSkips(names: readonly string[], reasons: readonly SkipReaso
   const counts = new Map<string, number>();
   const problems: string[] = [];
   for (const name of names) {
-    const claimed = reasons.filter(({ mark }) => mark.test(name));
+    const claimed = reasons.filter(({ pattern }) => pattern.test(name));
     const reason = claimed.find(({ present }) => !present);
     if (reason !== undefined)
       counts.set(reason.prerequisite, (counts.get(reason.prerequisite) ?? 0) + 1);
@@ -184,7 +192,7 @@ export function checkSkipNames(files: readonly SourceFileInfo[]): Problem[] {
   const tests = files.filter(({ path }) => path.startsWith("test/"));
   return tests.flatMap(({ path, skips }) =>
     skips
-      .filter(({ names }) => !reasons.some(({ mark }) => mark.test(names)))
+      .filter(({ names }) => !reasons.some(({ pattern }) => pattern.test(names)))
       .map(({ line, names }) => {
         const message =
           `"${names}" can be skipped; add its prerequisite to the name (see ` +

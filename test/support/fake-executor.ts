@@ -1,5 +1,9 @@
 // Trial executors for tests that depend neither on child processes nor on real measurements.
 //
+// A trial is a sequence of runs on one store. Its `kept` is a store folder that is reused by later
+// trials, and `kept.changes` is set once that store has been loaded. `isSample` marks one of
+// several trials on a kept store, each of which normally ends with kill -9.
+//
 // The fake replaces only the store and the load generator. Phases, labels, rows and accounting come
 // from the production code, so their format always matches the real one.
 
@@ -52,7 +56,7 @@ export interface FakeExecutor {
 /**
  * Creates the fake executor. The special db_bench passes (scans, batches, a writer concurrent with
  * readers) run on the `null` engine, at a deterministic speed that ignores `opsPerSec`. Runs with
- * the target "computed" are executed for real.
+ * the target "computed", which calculate their metrics without a store, are executed for real.
  */
 export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
   const trials: PlannedTrial[] = [];
@@ -80,6 +84,7 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
       }
       if (kept !== undefined && !isSample) markStoreClosed(kept);
       pending = observer.signal.aborted ? [] : pending.slice(count);
+      // `finds` is the state in which a run expects the store.
       kept = kept === undefined || pending[0]?.finds === "empty" ? undefined : { dir: kept.dir };
     }
   };
@@ -88,8 +93,8 @@ export function createFakeExecutor(options: FakeOptions = {}): FakeExecutor {
 
 /**
  * Runs trials of engines in this process, one after the other, and all other trials as usual. There
- * are no time slices and no memory limits, and the store of a sample trial is closed instead of
- * killed.
+ * are no memory limits, trials do not alternate in time slices, and the store of a sample trial is
+ * closed instead of killed.
  */
 export const executeInProcess: ExecuteTrial = async function* (trial, observer, host) {
   if (trial.runs[0]!.target !== "engine") return yield* executeTrial(trial, observer, host);
@@ -115,8 +120,8 @@ export const executeInProcess: ExecuteTrial = async function* (trial, observer, 
 };
 
 /** Reports that the store has no pending syncs or compactions after its writes. */
-const settle: Settle = async (_store, isUnsettled) => {
-  if (isUnsettled) return undefined;
+const settle: Settle = async (_store, shouldDefer) => {
+  if (shouldDefer) return undefined;
   return { syncNs: 0, compactionNs: 0, leftBytes: 0, costs: { cpuNs: 0 } };
 };
 
@@ -140,6 +145,7 @@ async function createTarget(
     },
     clock: { now: () => (nowNs += 1000) },
     timer: { ...systemTimer, reference: undefined },
+    // The fake has no consistency checker.
     checked: undefined,
     isPreloaded,
     // An engine needs the load to compute its data size. For a cluster it would only take time.
@@ -158,6 +164,7 @@ async function measure(
   run: PlannedRun,
   options: FakeOptions,
 ): Promise<MeasuredOutcome> {
+  // `offer` is the load model: an open or a closed loop.
   const { offer, signal, maxSeconds, warmupOperations } = phase;
   const { total, quotas } = computeQuotas(phase);
   const clients = quotas.length;
@@ -194,8 +201,10 @@ async function measure(
     ...recorder.finish(elapsedNs),
     loop: describeLoop(phase, clients),
     partial: signal.aborted,
+    // The time limit ended the run before the requested total.
     ...(planned < total && !signal.aborted && { cutShortOf: total }),
     notes: [],
+    // The resource usage during the run.
     watched: { costs: { cpuNs: 1000 * count } },
   };
 }

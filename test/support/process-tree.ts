@@ -32,6 +32,7 @@ export function listDescendants(root: number): number[] {
   return found.slice(1);
 }
 
+/** Lists the helper processes that clean up after a ringbench process that was killed. */
 export function listReapers(root: number): number[] {
   return listDescendants(root).filter((pid) => {
     return readProc(pid, "cmdline").includes("\0ringbench-reaper\0");

@@ -1,5 +1,8 @@
-// For tests of how a comparison evaluates its trials. Only the first round really runs, because
-// each trial costs a process and a second. test/bench/methods/choose/trials.test.ts runs real ones.
+// For tests of how `SideBySide` evaluates its trials. It compares engines in rounds, and each round
+// has one trial (a run in a new process) of every remaining engine.
+//
+// Only the first round really runs, because each trial costs a process and a second.
+// test/bench/methods/choose/trials.test.ts runs real trials.
 
 import { vi } from "vitest";
 import { listRemaining, SideBySide } from "../../bench/methods/choose/trials.ts";
@@ -15,6 +18,7 @@ export function repeatFirstTrials(): void {
   spy.mockImplementation(async function (this: SideBySide, rule) {
     await runRounds.call(this, stopAfter(1));
     for (let rounds = 1; rule({ rounds, roundMs: 1000 }) > 0; rounds++) {
+      // `starts` are the trials of one engine so far.
       for (const { starts } of listRemaining(this.records)) {
         const rows = [...starts[0]!.rows].map(([name, row]) => {
           return [name, { ...row, run: starts.length + 1 }] as const;

@@ -1,5 +1,5 @@
-// The dependencies that `SideBySide` normally gets from the benchmark lifecycle, for tests that use
-// it on its own.
+// The dependencies that `SideBySide`, which compares engines in rounds of one trial each, normally
+// gets from the benchmark lifecycle, for tests that use it on its own.
 
 import { systemTimer } from "../../bench/measure/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
@@ -10,7 +10,8 @@ import { systemClock } from "../../engines/storage/machine.ts";
 type Overrides = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
 
 /**
- * The host reports a capacity of zero, which must not stop a round's engines from running together.
+ * Creates a session and a scheduler. The scheduler has 0 bytes for stores, which must not stop the
+ * engines of a round from running together.
  */
 export function createHost(
   overrides: Overrides = {},
@@ -23,6 +24,7 @@ export function createHost(
     warn: () => {},
     ...overrides,
   };
+  // A probe is a short run that estimates the speed of an engine.
   const probe = () => Promise.reject(new Error("side-by-side engines must not be probed"));
   const scheduler = new Scheduler({
     ...session,

@@ -41,6 +41,7 @@ const FAULT_COMMANDS: Exemption = {
   path: "bench/faults/command.ts",
   reason: "runs user-supplied commands that inject faults, and reads their error output",
 };
+/** The performance regression gate. */
 const GATE: Exemption = {
   path: "bench/methods/gate/",
   reason: "checks out the versions to compare, and runs each in a separate process",
@@ -74,7 +75,7 @@ const RESTART: Exemption = {
 };
 const MICRO_THREADS: Exemption = {
   path: "bench/micro/threads.ts",
-  reason: "compares two threads with two processes",
+  reason: "compares the performance of two threads with that of two processes",
 };
 const SCRIPTS: Exemption = {
   path: "scripts/",
@@ -178,8 +179,14 @@ export const BANS: readonly Ban[] = [
       },
       { path: "bench/doctor/environment.ts", reason: "describes the machine" },
       { path: "bench/system/", reason: "reads user-supplied files, and creates folders" },
-      { path: "bench/methods/", reason: "checks and cleans the folders that a spec names" },
-      { path: "bench/spec/", reason: "finds presets, and the modules that a spec names" },
+      {
+        path: "bench/methods/",
+        reason: "checks and cleans the folders that a benchmark's settings name",
+      },
+      {
+        path: "bench/spec/",
+        reason: "finds presets, and the modules that a benchmark's settings name",
+      },
       { path: "bench/live/live-page.ts", reason: "reads the page that it serves" },
       {
         path: "bench/plan/user-modules.ts",
@@ -292,7 +299,10 @@ export const BANS: readonly Ban[] = [
       { path: "cluster/transport/grpc/", reason: "implements the transport between processes" },
       { path: "cluster/server/", reason: "opens the gRPC transport of a node" },
       { path: "bench/cli/flags/cluster-connection.ts", reason: "creates the client's credentials" },
-      { path: "bench/agents/", reason: "connects a runner to its agents" },
+      {
+        path: "bench/agents/",
+        reason: "connects the benchmark runner to its agents (remote load generators)",
+      },
       { path: "bench/stores/served/etcd.ts", reason: "etcd's API uses gRPC" },
       SCRIPTS,
       TESTS,

@@ -1,4 +1,5 @@
-// Tests readCsv on the same table in the many dialects that spreadsheets and programs write.
+// Tests readCsv on the same table in the many dialects that spreadsheets and programs write. The
+// table holds latencies of the legs of a quorum request (W: write, A: acknowledgement, R: read).
 
 import { describe, expect, test } from "vitest";
 import { readCsv } from "../../workloads/csv.ts";

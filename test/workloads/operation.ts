@@ -7,6 +7,7 @@ export function createBlankOperation(): Operation {
     keyNumber: 0,
     key: new Uint8Array(0),
     value: new Uint8Array(0),
+    // -1 means all fields of the record.
     field: -1,
     scanLength: 0,
   };

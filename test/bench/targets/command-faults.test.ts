@@ -1,5 +1,6 @@
-// Goal: a command fault runs at its scheduled time and is undone whatever happens next, and the run
-// reports any failure. The commands in these tests are scripts that append to a log file.
+// Goal: a command fault (a user's program that injects a fault) runs at its scheduled time and is
+// undone whatever happens next, and the run reports any failure. The commands in these tests are
+// scripts that append to a log file.
 
 import { spawnSync } from "node:child_process";
 import fs from "node:fs";
@@ -83,6 +84,11 @@ class ManualTimer implements Timer {
   }
 }
 
+/**
+ * Wraps a fake target and schedules the faults, by default at 5 s. A fault's `of` lists the nodes
+ * that it affects. `checked` is the client and the write history that recovery probes the store
+ * with.
+ */
 function injectCommandFaults(faults: readonly Partial<RunFault>[], checked?: CheckedStore) {
   const timer = new ManualTimer();
   const interrupt = new AbortController();
@@ -110,7 +116,7 @@ function injectCommandFaults(faults: readonly Partial<RunFault>[], checked?: Che
     timer,
     interrupt,
     warnings,
-    others: forwardedFaults,
+    forwardedFaults,
     target,
     recovered: () => target.recover!(),
   };
@@ -122,7 +128,7 @@ test("a command runs at its scheduled time, and its undo command runs later", as
     { run: createLogCommand("injected"), forMs: 3000, undo: createLogCommand("healed") },
     kill,
   ]);
-  expect(run.others).toMatchObject([kill]);
+  expect(run.forwardedFaults).toMatchObject([kill]);
   await run.timer.fire(5);
   await run.timer.fire(3);
   await waitForLog("injected", "healed");
@@ -233,7 +239,8 @@ const parts = { timer, signal, dir: ${JSON.stringify(dir)}, mayRun: true, warn()
 const faults = ${JSON.stringify(faults)};
 withCommandFaults({ injectFaults() {} }, faults, parts).injectFaults(faults);
 setInterval(() => {
-  if (fs.readFileSync(${JSON.stringify(logFile)}, "utf8").split("\\n").length === 3) process.exit(7);
+  const log = fs.readFileSync(${JSON.stringify(logFile)}, "utf8");
+  if (log.split("\\n").length === 3) process.exit(7);
 }, 5);
 `;
   const file = path.join(dir, "exits.mjs");

@@ -1,5 +1,9 @@
 // Goal: an experiment measures an external database, injects faults into its servers, and reports
 // which acknowledged writes were lost. Its output files contain no passwords.
+//
+// In a row's `staleness`, `gone` counts the acknowledged writes that the store lost, `goneExample`
+// is the history of one such write, `unread` counts the records that could not be read at the end,
+// and `promise` is the consistency that the store's settings guarantee.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -165,6 +169,7 @@ load: {clients: 4}
       ]);
     });
 
+    // Each entry of `parts` is a sub-experiment. "x3 n3" means 3 nodes and 3 replicas per key.
     test.skipIf(!hasProgram(process.env, ["etcd"]))(
       "an engine, a cluster, Redis and etcd are in one report (needs etcd)",
       async () => {

@@ -1,4 +1,9 @@
 // Measures real node code in virtual time. The results must match quorum theory.
+//
+// The first two arguments of `createClusterSpec` are R and W. "lnkd-disk" and "lnkd-ssd" are the
+// LinkedIn latency models of the PBS paper. In a row's `staleness`, `ownWritesMissed` counts
+// read-your-writes violations, `readsGoneBack` monotonic-reads violations, and `gone` the
+// acknowledged writes that the store lost.
 
 import { describe, expect, test } from "vitest";
 import type { PlannedRun } from "../../../bench/plan/planned-run.ts";

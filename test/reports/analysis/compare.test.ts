@@ -129,7 +129,7 @@ describe("rank", () => {
     return rank(new Map(entries), options).places;
   }
 
-  test("starts a new rank only where all above are better than all below", () => {
+  test("starts a new rank only if every entry above beats every entry below", () => {
     const values = { c: [50, 51, 50], a: [200, 202, 199], b: [201, 200, 201], d: [9, 9.1, 9] };
     expect(findRanks(values)).toEqual([["b", "a"], ["c"], ["d"]]);
     expect(findRanks(values, { better: "lower" })).toEqual([["d"], ["c"], ["a", "b"]]);

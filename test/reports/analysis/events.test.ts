@@ -67,7 +67,7 @@ describe("merging events", () => {
     expect(merged).toContainEqual(long);
   });
 
-  test("only sorts them if they are within the limit", () => {
+  test("only sorts the events if their number is within the limit", () => {
     const events = [
       { kind: "flush", startMs: 5, endMs: 6, detail: "b" },
       { kind: "flush", startMs: 1, endMs: 2, detail: "a" },
@@ -92,7 +92,7 @@ describe("merging events", () => {
     expect(differing).toEqual([{ kind: "stall", startMs: 0, endMs: 3, count: 3, busyMs: 3 }]);
   });
 
-  test("terminates above the limit if events are unfinished or all of different kinds", () => {
+  test("may exceed the limit if events are unfinished or all of different kinds", () => {
     const open = Array.from({ length: 30 }, (_, i) => ({ kind: "merge", startMs: i }));
     expect(mergeEvents(open, 10)).toHaveLength(30);
     const kinds = Array.from({ length: 30 }, (_, i) => {

@@ -8,10 +8,15 @@ import type { Result, Row } from "../../../reports/model/result.ts";
 import { makeResult } from "../fixture.ts";
 import { makeQuorumRow } from "../quorum-fixture.ts";
 
+/**
+ * A subject is a store with particular settings, which a report compares with other subjects.
+ * "a" and "b" are the labels of the results.
+ */
 function listSubjectNames(results: readonly Result[]): string[] {
   return listReportSubjects(results, ["a", "b"]).map(({ name }) => name);
 }
 
+/** A row's factors are the values of the settings that its experiment varies. */
 function createRowWithFactors(factors: Row["factors"], over: Partial<Row> = {}): Row {
   return makeQuorumRow({ r: 1, w: 1, over: { ...over, ...(factors && { factors }) } });
 }
@@ -52,7 +57,7 @@ describe("the subjects of a report", () => {
     expect(listSubjectNames([makeResult(skew)])).toEqual(["memory theta 0.5", "memory theta 0.99"]);
   });
 
-  test("are not compared across conditions, which the set titles name", () => {
+  test("are not compared across conditions, and each set's title names its conditions", () => {
     const conditions: readonly Partial<Row>[] = [
       { conditions: { pause: 5 } },
       { conditions: { pause: 9 } },

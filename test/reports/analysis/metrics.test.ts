@@ -34,7 +34,7 @@ describe("the table of metrics", () => {
     expect(findMetric("speed")).toBeUndefined();
   });
 
-  test("has a rate including compactions only if their time is known", () => {
+  test("has a rate that includes compactions only if their duration is known", () => {
     expect(SETTLED_OPS_PER_SEC.read(readRow)).toBe(readRow.opsPerSec);
     expect(SETTLED_OPS_PER_SEC.read(writeRow)).toBeUndefined();
     const settled = { ...writeRow, settled: { ms: 5, opsPerSec: 7 } };
@@ -46,6 +46,7 @@ describe("the table of metrics", () => {
     const bytesWritten = { log: 900, table: 100, compaction: 300 };
     const stats = { bytesWritten, diskBytes: 30, filterNegatives: 99, filterFalsePositives: 1 };
     const row = { ...readRow, samples: [], dataBytes: 20, stats };
+    // FALSE_READS is the false positive rate of the Bloom filters.
     const metrics = [TABLE_WRITE_AMPLIFICATION, SPACE_AMPLIFICATION, FALSE_READS];
     const texts = metrics.map((metric) => formatMetric(metric.unit, metric.read(row)!));
     expect(texts).toEqual(["4.00x", "1.50x", "1.00 %"]);
@@ -72,6 +73,8 @@ describe("row problems", () => {
   const behind = { stats: { compactionDebtBytes: 1e12 } };
   const metrics = [OPS_PER_SEC, P99, SPACE_AMPLIFICATION, findMetric("errors")!];
 
+  // The last column has the expected kind of problem for each of `metrics`. `cutShortOf` is the
+  // requested number of operations of a run that the time limit ended early.
   test.each<[string, Partial<Row>, (string | undefined)[]]>([
     ["no problem", {}, []],
     ["a failure", { failure: "full" }, ["failed", "failed", "failed", "failed"]],

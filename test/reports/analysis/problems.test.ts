@@ -11,6 +11,7 @@ import { makeResult, makeRow } from "../fixture.ts";
 const createRow = (engine: string, over: Partial<Row> = {}, run = 1) => {
   return makeRow({ engine, run, intervals: 2, over });
 };
+/** The run of an engine named "blind", whose reads found none of the keys. */
 const FOUND_NO_KEYS = createRow("blind", { incomparable: "it found 0 keys" });
 const COMPACTIONS_BEHIND = createRow("behind", {
   stats: { writeAmplification: 2, compactionDebtBytes: 1e12 },
@@ -59,9 +60,9 @@ test("each chart of a report marks a store whose work is not comparable", () => 
     if (chart.kind === "bars") return chart.bars.map((bar) => `${bar.label} ${bar.problem?.kind}`);
     return chart.kind === "compare" ? [] : chart.series.map(({ label }) => label);
   });
-  const ofBlind = names.filter((name) => name.startsWith("blind"));
-  expect(ofBlind.length).toBeGreaterThan(5);
-  expect(names.filter((name) => name.includes("not comparable"))).toEqual(ofBlind);
+  const blindEngineNames = names.filter((name) => name.startsWith("blind"));
+  expect(blindEngineNames.length).toBeGreaterThan(5);
+  expect(names.filter((name) => name.includes("not comparable"))).toEqual(blindEngineNames);
 });
 
 test("the tables of a report mark only the metrics that a problem affects", () => {

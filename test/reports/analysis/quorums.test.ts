@@ -117,6 +117,7 @@ describe("the quorum panel of the HTML report", () => {
   });
 
   test("recommends only a setting that lost no acknowledged write", () => {
+    // `gone` counts the acknowledged writes that the store lost.
     const lost = makeQuorumRow({ r: 1, w: 1 });
     const rows = [
       { ...lost, staleness: { ...lost.staleness!, lostUpdates: 258, gone: 258 } },

@@ -1,5 +1,6 @@
 // Goal: stores of any kind are compared if, and only if, they ran the same workload at the same
-// durability.
+// durability. A "mixed" result has several kinds of store: standalone engines, clusters and
+// external databases.
 
 import { expect, test } from "vitest";
 import {
@@ -23,7 +24,9 @@ function summarize(rows: readonly Row[]): MixedStoreSummary | undefined {
   );
 }
 
+/** The cluster has 3 nodes (x3) and 3 replicas per key (n3), and its nodes are processes. */
 const NAME = "The cluster lsm x3 n3 QUORUM processes";
+/** The speed ratio is followed by its confidence interval. */
 const ENGINE = "standalone lsm (50.0 times, 50.0 to 50.0)";
 const LOSS = "It loses acknowledged writes if 2 machines fail at once.";
 

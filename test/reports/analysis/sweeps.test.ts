@@ -4,6 +4,7 @@ import { findSweeps } from "../../../reports/analysis/sweeps.ts";
 import type { Row } from "../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../fixture.ts";
 
+/** The values that a run had for the settings that its experiment varies. */
 type Factors = NonNullable<Row["factors"]>;
 
 function createRowWithFactors(factors: Factors, over: Partial<Row> = {}): Row {
@@ -84,15 +85,16 @@ test("a value at which all runs failed becomes a gap, with the reason", () => {
   ]);
 });
 
-test("computed rows form a sweep too, even if their sample counts differ", () => {
+test("rows that are calculated, not measured, form a sweep despite differing samples", () => {
   const rows = [1, 10, 100].map((tokens) => {
+    // `rings` is the number of sampled token rings, and `figures` holds the calculated metrics.
     const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };
     return makeRow({ engine: "computed", over: { factors, figures: { spread: 1 / tokens } } });
   });
   expect(describeSweeps(rows)).toEqual([["workloada", "tokens", " 1: 1 10: 1 100: 1"]]);
 });
 
-test("rows of `choose`, which are named after their factors, form one sweep", () => {
+test("rows of the `choose` command, named after their factors, form one sweep", () => {
   const rows = [64, 256, 1024].flatMap((valueBytes) => {
     const factors = { value: `${valueBytes}` };
     const benchmark = `value ${valueBytes}`;

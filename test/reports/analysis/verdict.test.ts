@@ -12,6 +12,10 @@ import {
 import type { Loop, Result, Row } from "../../../reports/model/result.ts";
 import { ENVIRONMENT, makeResult, makeRow } from "../fixture.ts";
 
+/**
+ * Returns one verdict per comparison set: the runs that share a benchmark and its conditions. A set
+ * has one group of runs per subject, which is a store with particular settings.
+ */
 function computeVerdicts(results: readonly Result[], labels?: readonly string[]) {
   const subjects = listReportSubjects(results, labelResults(results, labels));
   return buildComparisonSets(results, subjects).map(computeSetVerdict);
@@ -111,11 +115,11 @@ describe("a ranking", () => {
   });
 
   test("excludes a store with a failed run under the same conditions", () => {
-    const own = { properties: { skew: "0" }, factors: { skew: 0 } };
+    const conditions = { properties: { skew: "0" }, factors: { skew: 0 } };
     const rows = [
-      ...createRuns("lmdb", [50, 51, 52], own),
-      ...createRuns("hashlog", [100, 101, 102], own),
-      ...createRuns("lsm", [200, 201, 202], own),
+      ...createRuns("lmdb", [50, 51, 52], conditions),
+      ...createRuns("hashlog", [100, 101, 102], conditions),
+      ...createRuns("lsm", [200, 201, 202], conditions),
     ];
     // A run that fails early has neither the engine's version nor the workload's properties.
     const early = { run: 4, failure: "killed", operations: 0, engineVersion: "" };
@@ -201,18 +205,19 @@ describe("a ranking", () => {
     expect(formatVerdict(rows)).toContain("redis (20 operations failed in a run with faults)");
   });
 
-  test("of runs with faults reports losses, best store first, instead of speed", () => {
+  test("reports losses instead of speed for runs with faults, best store first", () => {
     const faults = [{ kind: "kill", atMs: 1000, of: ["redis-1"] }];
-    const checked = (name: string, gone: number, staleReads: number, errors = 0) => {
+    // `gone` counts the acknowledged writes that the store lost.
+    const createCheckedRuns = (name: string, gone: number, staleReads: number, errors = 0) => {
       const counts = { reads: 1000, staleReads, writes: 500, writesMissed: 0, lostUpdates: gone };
       const more = { gone, versionsBehindMax: 0, ownWritesMissed: 0, readsGoneBack: 0 };
       const staleness = { ...counts, ...more, interval: [0, 1] as [number, number] };
       return createRuns(name, [100], { errors, faults, staleness });
     };
     const rows = [
-      ...checked("hashlog", 3, 20),
-      ...checked("sqlite", 0, 10),
-      ...checked("lmdb", 0, 0, 7),
+      ...createCheckedRuns("hashlog", 3, 20),
+      ...createCheckedRuns("sqlite", 0, 10),
+      ...createCheckedRuns("lmdb", 0, 0, 7),
     ];
     expect(formatVerdict(rows)).toBe(
       "No acknowledged write was lost, and no read was stale: lmdb (7 operations failed). " +
@@ -375,7 +380,7 @@ test("duplicate result labels are made unique", () => {
   expect(labelResults([result, result], ["x"])).toEqual(["x", title]);
 });
 
-test("a beaten store is not a contender, even if it shares first place", () => {
+test("a store that another store beats is no contender, even in a shared first place", () => {
   const rows = [
     ...createRuns("lsm", [200, 201, 199, 200, 202, 200]),
     ...createRuns("hashlog", [100, 101, 99, 100, 101, 100]),
@@ -406,7 +411,7 @@ test("a store with pending compactions is not ranked when compactions are includ
   );
 });
 
-test("runs whose records could not be read do not show that nothing was lost", () => {
+test("the verdict does not rule out data loss if some records could not be read", () => {
   const staleness = {
     reads: 10,
     staleReads: 0,

@@ -92,12 +92,14 @@ describe("rows.csv", () => {
       factorW: "",
       faults: "kill of=n1,n2 atMs=5000 forMs=10000; slow of=n3 atMs=7000",
       availability: "0.985",
+      // The `judged` columns come from the staleness checker.
       judgedReads: "100000",
       judgedStaleReads: "2000",
       staleFraction: "0.02",
       predictedStaleFraction: "0.021",
       judgedLostUpdates: "0",
       staleFractionLow: String(checked.staleness!.interval[0]),
+      // The p99 of how far stale reads lagged behind the latest write.
       behindP99Ms: "31",
       failure: "",
     });

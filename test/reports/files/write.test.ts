@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { decodeBase64 } from "../../../reports/hdr/codec.ts";
 import { summarizeLog } from "../../../reports/hdr/log-summary.ts";
-import { parseResult, writeReport as writeBy } from "../../../reports/index.ts";
+import { parseResult, writeReport as writeReportWith } from "../../../reports/index.ts";
 import type { Result, Row } from "../../../reports/model/result.ts";
 import type { ReportOptions } from "../../../reports/page/report-page.ts";
 import { makeResult, makeRow } from "../fixture.ts";
@@ -21,7 +21,7 @@ afterEach(() => {
 
 const saveResult = (file: string, result: Result) => writeFileSync(file, JSON.stringify(result));
 const writeReport = (to: string, results: readonly Result[], options?: ReportOptions) =>
-  writeBy(to, results, [saveResult, writeFileSync], options);
+  writeReportWith(to, results, [saveResult, writeFileSync], options);
 
 const OPEN_LOOP = {
   kind: "open",
@@ -122,7 +122,7 @@ describe("writeReport", () => {
     const countCallsPerRow = async (count: number) => {
       const rows = Array.from({ length: count }, () => makeRow({ intervals: 1 }));
       lowered.mockClear();
-      const { hgrms } = await writeBy(dir, [makeResult(rows)], [() => {}, () => {}]);
+      const { hgrms } = await writeReportWith(dir, [makeResult(rows)], [() => {}, () => {}]);
       const calls = lowered.mock.calls.length;
       expect(new Set(hgrms).size).toBe(count);
       return calls / count;

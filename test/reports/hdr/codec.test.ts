@@ -74,7 +74,7 @@ describe("the V2 encoding", () => {
     }
   });
 
-  test("of the JavaScript and Go libraries is decoded from base64", () => {
+  test("decodes the base64 output of the JavaScript and Go libraries", () => {
     const one = decodeBase64("HISTFAAAACJ4nJNpmSzMwMDAxMDAwMjAwMDMAAGMUJoJxg9mAgA1TQGm");
     expect([...one.recordedCells()]).toEqual([{ lowestValue: 42, highestValue: 42, count: 1 }]);
     const other = decodeBase64("HISTFAAAAB542pNpmSzMwMDAxAABzFCaEUoz2X+AMIKZAEARAtM=");

@@ -35,7 +35,10 @@ export function toHex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-/** Strips the 8-byte envelope of a compressed histogram and inflates its contents. */
+/**
+ * Strips the 8-byte envelope (the cookie and the length) of a compressed histogram and inflates its
+ * contents.
+ */
 export function inflateEnvelope(base64: string): Uint8Array {
   return inflateSync(Buffer.from(base64, "base64").subarray(8));
 }
@@ -61,6 +64,9 @@ export function wrapInEnvelope(cookie: string, contents: Uint8Array): Uint8Array
 
 /** Header fields: 3 significant digits, lowest value 1, highest value one hour in microseconds. */
 export const V0_RANGE = "00000003 0000000000000001 00000000d693a400";
+/**
+ * The header after the cookie and the length: index offset, V0_RANGE and a conversion ratio of 1.
+ */
 export const V2_HEADER_REST = `00000000 ${V0_RANGE} 3ff0000000000000`;
 
 /** Returns the cell of `value`: the range of values that share its counter. */

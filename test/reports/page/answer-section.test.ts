@@ -1,5 +1,10 @@
 // Tests the top of the report: the answer and its table, for results with and without `choices`
 // (the recommendations of `ringbench choose`).
+//
+// In a choice, `starts` is the number of trials of each engine, `harness` is the throughput of the
+// no-op engine, `wishes` are the user's requirements, and `misses` are the requirements that an
+// engine does not meet. In the table, "led" marks a leader with an inconclusive comparison, and
+// "best" a conclusive leader.
 
 import { expect, test } from "vitest";
 import type { Choice } from "../../../reports/model/choice.ts";

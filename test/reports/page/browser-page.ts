@@ -20,7 +20,7 @@ export interface ReportPages {
   /**
    * Loads the page in its initial state, with the panels folded.
    *
-   * @param shown the results to render as a report, or a complete HTML page.
+   * @param content the results to render as a report, or a complete HTML page.
    */
   load(content: readonly Result[] | string, scheme?: "light" | "dark"): Promise<void>;
   /** Like `load`, but also unfolds every panel and waits until all charts are drawn. */

@@ -180,8 +180,8 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await expect.poll(drawn).toContain("set-2");
     await pages.page.locator("#set-1 > summary").click();
     const widths = `["set-1-bars", "set-2-bars"].map((id) => Chart.getChart(id)?.width)`;
-    const readAvailableWidth = `document.querySelector("#set-1 .canvas").clientWidth`;
-    const expected = await pages.page.evaluate(readAvailableWidth);
+    const availableWidth = `document.querySelector("#set-1 .canvas").clientWidth`;
+    const expected = await pages.page.evaluate(availableWidth);
     expect(expected).toBeLessThan(500);
     await expect.poll(() => pages.page.evaluate(widths)).toEqual([expected, expected]);
   });
@@ -192,6 +192,7 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     const names = [{ engine: "hashlog" }, { engine: "lmdb", durability: "group" }];
     const rows = names.map((name) => ({ ...name, ...metrics, ...sizes }));
     const measured = names.map(({ engine }) => makeRow({ engine, benchmark: "mix" }));
+    // A stored recommendation of `ringbench choose`; `starts` is the number of trials per engine.
     const mix = {
       answer: { engines: ["hashlog"], text: "Recommended: hashlog." },
       rows,
@@ -275,8 +276,9 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     await pages.page.setViewportSize({ width: 1039, height: 710 });
     await pages.page.emulateMedia({ media: "print", colorScheme: "dark" });
     const palette = PALETTE.map((colour) => colour.light);
-    const first = async () => listDatasetColours(await pages.page.evaluate(readCanvases))[0];
-    await expect.poll(first).toBe(palette[0]);
+    const readFirstColour = async () =>
+      listDatasetColours(await pages.page.evaluate(readCanvases))[0];
+    await expect.poll(readFirstColour).toBe(palette[0]);
     const canvases = await pages.page.evaluate(readCanvases);
     expectDrawn(canvases, 10);
     for (const colour of listDatasetColours(canvases).filter((each) => each !== MUTED))
@@ -293,8 +295,8 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     expect((await pages.page.pdf({ preferCSSPageSize: true })).length).toBeGreaterThan(20_000);
     await pages.page.emulateMedia({ media: "screen", colorScheme: "dark" });
     // The page receives the media change asynchronously.
-    const back = async () => listDatasetColours(await pages.page.evaluate(readCanvases));
-    await expect.poll(back).toContain(PALETTE[0]!.dark);
+    const readColours = async () => listDatasetColours(await pages.page.evaluate(readCanvases));
+    await expect.poll(readColours).toContain(PALETTE[0]!.dark);
   });
 
   test("names that contain HTML run no scripts and cause no requests", async () => {

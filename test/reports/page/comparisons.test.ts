@@ -88,7 +88,7 @@ describe("the chart that compares any two entries", () => {
     test("shows the ranking's interval, which is corrected for multiple comparisons", async () => {
       const rates = { a: [100, 110, 104], b: [88, 92, 93], c: [50, 52, 49], d: [20, 22, 21] };
       const result = makeResult(
-        Object.entries(rates).flatMap(([name, own]) => makeRuns(name, own)),
+        Object.entries(rates).flatMap(([name, values]) => makeRuns(name, values)),
       );
       const [set] = buildComparisonSets([result], listReportSubjects([result], [""]));
       const comparison = computeSetVerdict(set!).compare(set!.groups[1]!, set!.groups[0]!)!;
@@ -105,6 +105,7 @@ describe("the chart that compares any two entries", () => {
       ]);
       expect(await readTableRow(1)).toMatch(/\| – \| not comparable: x$/);
       const answer = { engines: [], text: "The stored answer." };
+      // A stored recommendation of `ringbench choose`; `starts` is the number of trials per engine.
       const choice = { answer, rows: [], pairs: [], equal: [], undecided: [], starts: 3 };
       const rows = [...fast, ...makeRuns("lsm", [5, 6, 7])];
       await pages.open([makeResult(rows, { choices: { workloada: choice } })]);

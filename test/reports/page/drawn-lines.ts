@@ -10,6 +10,7 @@ export function buildComparisonSet(rows: readonly Row[]) {
   return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;
 }
 
+/** A view is named by the index of the option that is selected in each of the chart's controls. */
 export function listShownSeries(chart: LineChart, view: string) {
   return chart.views[view]!.map((index) => chart.series[index]!);
 }

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import type { Choice } from "../../../reports/model/choice.ts";
 import { renderMemorySections } from "../../../reports/page/memory-section.ts";
 
+/** A stored recommendation of `ringbench choose`; `starts` is the number of trials per engine. */
 const CHOICE: Choice = {
   answer: { engines: ["lsm"], text: "" },
   rows: [],
@@ -10,6 +11,7 @@ const CHOICE: Choice = {
   undecided: [],
   starts: 4,
 };
+/** Returns a point of the memory-limit curve. `dataPerMemory` is the data size over the limit. */
 const makePoint = (
   engine: string,
   dataPerMemory: number,

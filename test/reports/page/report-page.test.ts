@@ -153,7 +153,7 @@ describe("the report", () => {
     expectNotContains(text, 'class="mark');
   });
 
-  test("warns at the top of partial and invalid runs, skipped engines and the machine", () => {
+  test("warns first about partial or invalid runs, skipped engines and the machine", () => {
     const loop = {
       kind: "open",
       arrivals: "poisson",
@@ -287,6 +287,7 @@ describe("the report", () => {
       filterFalsePositives: 10,
       spaceAmplification: 1.12,
     };
+    // `falseReads` is the false positive rate of the Bloom filters.
     const model = { tableWriteAmplification: 12.4, spaceAmplification: 1.1, falseReads: 0.0096 };
     const readModelTable = (row: Row) => {
       const text = reportHtml([makeResult([row])]);
@@ -313,7 +314,7 @@ describe("the report", () => {
     expectNotContains(text, "NOT_FOUND");
   });
 
-  test("names a run in which all operations failed, whether or not charts remain", () => {
+  test("names a run in which all operations failed, even if there is no chart", () => {
     const rows = [makeRow({ engine: "a" }), withAllOperationsFailed(makeRow({ engine: "b" }))];
     const some = reportHtml([makeResult(rows)]);
     expect(

@@ -17,6 +17,7 @@ function buildSets(rows: readonly Row[]) {
 }
 
 describe("reducing the detail of a large report", () => {
+  // `marksMax` limits the event markers per run, and `listedMax` the listed events per store.
   const detail: Detail = {
     everyRun: false,
     pointsMax: 2,

@@ -13,6 +13,9 @@ import {
 import { makeResult, makeRow, withAllOperationsFailed } from "../fixture.ts";
 import { buildComparisonSet, listShownSeries, toPointPairs } from "./drawn-lines.ts";
 
+// A chart's `choices` are its drop-down controls. A view, such as "0,1", is named by the index of
+// the selected option in each control.
+
 const OPEN: Loop = {
   kind: "open",
   arrivals: "constant",
@@ -133,7 +136,8 @@ describe("event lanes below the charts over time", () => {
     const { lanes } = createThroughputChart(buildComparisonSet(rows))!;
     expect(lanes).toEqual({
       list: [
-        // A mark is start (s), end (s), count, busy time (ms) and bytes. The run lasts 6 s.
+        // A mark (the band of an event) is five numbers: start (s), end (s), count, busy time (ms)
+        // and bytes, with -1 for unknown. The run lasts 6 s.
         {
           label: "hashlog compaction",
           kind: "compaction",

@@ -9,6 +9,7 @@ const SLOWER: MetricTrend = {
   y: "rate",
   caption: "regressed",
   points: [100, 101, 99, 80, 81, 79].map((value, i) => ({ commit: `commit${i}`, value })),
+  // The mean of each segment between change points, with the index of its first commit.
   levels: [
     { from: 0, mean: 100 },
     { from: 3, mean: 80 },

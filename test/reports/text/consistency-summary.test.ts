@@ -1,5 +1,10 @@
 // Goal: the summary shows a store's promised consistency next to what was observed, and reports a
 // violation only if a promise was broken.
+//
+// The promise "fresh" means that reads see all acknowledged writes. `gone` counts the acknowledged
+// writes that the store lost, `goneEarlier` the lost writes from before the measurement, and
+// `unread` the records that could not be read at the end. `ownWritesMissed` and `readsGoneBack`
+// count violations of read-your-writes and of monotonic reads.
 
 import { expect, test } from "vitest";
 import type { Staleness } from "../../../reports/model/result.ts";

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { FaultResult, FaultRow } from "../../../reports/model/fault-result.ts";
 import { describeFaultVerdict, formatFaultResult } from "../../../reports/text/fault-text.ts";
 
+/** The number of cases with each outcome. `prefix` means that only the last writes were lost. */
 const counts = { detected: 0, recovered: 0, prefix: 0, wrongValue: 0, missingKey: 0 };
 const row: FaultRow = {
   engine: "x",

@@ -25,6 +25,7 @@ test("a report does not recommend a setting for which stale reads are predicted"
   expect(answer).toMatch(/^[^,]*r2 w2, .* r1 w1, .* but the model predicts stale reads for it\. /);
 });
 
+// As in Riak, `pr` and `pw` are the numbers of primary replicas that must respond.
 test.each<[Partial<ClusterSettings>, string]>([
   [{ r: 1, w: 1, pr: 2, pw: 2 }, "yes"],
   [{ r: 1, w: 2, pr: 2 }, "yes"],

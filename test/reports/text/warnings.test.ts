@@ -14,6 +14,7 @@ test("a durability note shared by several stores appears once, with their names"
   expect(warnings).toEqual([`leveldb, lmdb: ${durabilityNote}`]);
 });
 
+// An agent is a load generator on another machine.
 test("a run that lost an agent is partial, and the warning names the agent", () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
   const over = { partial: true, cores: 2, generators, lostAgents: ["b:1"] };
@@ -51,6 +52,7 @@ test("a fault scheduled after the end of a run causes a warning", () => {
 test("short runs cause a warning, unless simulated or evaluated by `choose`", () => {
   const short = { ...makeRow({ engine: "lsm" }), elapsedNs: 1e8, partial: false };
   const rows = [short, { ...short, benchmark: "chosen" }, { ...short, target: "sim" }];
+  // The recommendation that `choose` stores for a benchmark; `starts` counts an engine's trials.
   const choice = {
     answer: { engines: [], text: "" },
     rows: [],

@@ -64,11 +64,11 @@ describe("db_bench", () => {
 
   test("the load phase writes each key once, out of order, for any client count", () => {
     for (const clients of [1, 3, 7]) {
-      const filled = createWorkload("readrandom");
+      const workload = createWorkload("readrandom");
       const keys: number[] = [];
       for (let index = 0; index < clients; index++) {
-        const count = filled.loadCount(index, clients);
-        const inserts = takeClientOperations(filled.loadClient(index, clients), count);
+        const count = workload.loadCount(index, clients);
+        const inserts = takeClientOperations(workload.loadClient(index, clients), count);
         keys.push(...inserts.map((insert) => insert.keyNumber));
       }
       expect(new Set(keys).size).toBe(1000);

@@ -37,6 +37,7 @@ describe("key ranges", () => {
     const keys = new MixgraphKeys(3000, new Random(5));
     expect(keys.rangeSize).toBe(100);
     const counts = countDraws(() => Math.floor(keys.next(random) / 100), 30);
+    // As in db_bench, weights are scaled so that the coldest range has an integer weight of 1.
     const amplify = Math.floor(1 / computeHotness(30)) + 1;
     const shares = Array.from({ length: 30 }, (_, i) =>
       Math.floor(amplify * computeHotness(i + 1)),

@@ -96,7 +96,7 @@ describe("hotspot-shift", () => {
   });
 });
 
-test("flash-crowd: one key's part of the traffic rises from 0 to 90 % and falls again", () => {
+test("flash-crowd: one key's share of requests rises from 0 to 90 % and falls again", () => {
   const workload = createTestWorkload("flash-crowd", { operations: OPERATIONS });
   const operations = takeClientOperations(workload.runClient(0, 1), OPERATIONS);
   const getHotKeyFraction = (from: number, to: number) => {

@@ -41,6 +41,7 @@ test("inserts add new keys, deletes remove the oldest, and the rest use live key
 });
 
 test("a later run continues from the records that an earlier run left", () => {
+  // The earlier run inserted 70 records after the 1000 loaded ones, and deleted 30.
   const properties = { insertproportion: "1", inserted: "70", deleted: "30" };
   const operations = takeClientOperations(
     createTestWorkload("mix", { properties }).runClient(0, 1),

@@ -4,6 +4,7 @@ import { computeChiSquarePValue } from "../generators/chi-square.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";
 import { countOccurrences, createTestWorkload } from "./patterns.ts";
 
+/** Returns a sorted table of SIZE_COUNT sizes at evenly spaced quantiles of the distribution. */
 const listSizes = (distribution: string, min = 0, max = 2 ** 30) =>
   createSizeTable("valuesize", distribution, min, max);
 

@@ -20,7 +20,8 @@ describe("queue", () => {
         }
       }
     }
-    // Deleted messages precede queued ones, except that clients may be a few hundred apart.
+    // All deleted messages are older than the queued ones, except that clients may be a few hundred
+    // messages apart.
     const last = Math.max(...deleted);
     expect([...queued].filter((message) => message < last).length).toBeLessThan(1000);
     expect(last).toBeGreaterThan(2500);
@@ -67,6 +68,7 @@ describe("time-series", () => {
     properties: { series: "16" },
   });
   const points = new Array<number>(16).fill(0);
+  /** `behind` is the number of points after the scanned range, and `points` the series' length. */
   const scans: { readonly behind: number; readonly length: number; readonly points: number }[] = [];
   for (const { keyNumber } of takeClientOperations(workload.loadClient(0, 1), 168)) {
     points[Math.floor(keyNumber / KEYS_PER_SERIES)]!++;
@@ -95,14 +97,14 @@ describe("time-series", () => {
       computeChiSquarePValue([scans.length, 20_000 - scans.length], [0.1, 0.9]),
     ).toBeGreaterThan(1e-3);
     // Use only long series, in which a historical range rarely ends at the latest point by chance.
-    const old = scans.filter((scan) => scan.points > 400);
-    const recent = old.filter(({ behind }) => behind === 0).length;
-    expect(computeChiSquarePValue([recent, old.length - recent], [0.85, 0.15])).toBeGreaterThan(
-      1e-3,
-    );
-    const shortScans = old.filter(({ length }) => length <= 50).length;
+    const longSeriesScans = scans.filter((scan) => scan.points > 400);
+    const recent = longSeriesScans.filter(({ behind }) => behind === 0).length;
     expect(
-      computeChiSquarePValue([shortScans, old.length - shortScans], [0.5, 0.5]),
+      computeChiSquarePValue([recent, longSeriesScans.length - recent], [0.85, 0.15]),
+    ).toBeGreaterThan(1e-3);
+    const shortScans = longSeriesScans.filter(({ length }) => length <= 50).length;
+    expect(
+      computeChiSquarePValue([shortScans, longSeriesScans.length - shortScans], [0.5, 0.5]),
     ).toBeGreaterThan(1e-3);
     expect(Math.min(...scans.map(({ behind }) => behind))).toBe(0);
   });
@@ -203,6 +205,7 @@ describe("write-read", () => {
   });
 
   test("the write proportion and the mean read distance are configurable", () => {
+    // `writesback` is the mean read distance: how many writes ago the key of a read was written.
     const properties = { writeproportion: "0.2", writesback: "4" };
     const operations = takeClientOperations(
       createTestWorkload("write-read", { properties }).runClient(0, 8),
@@ -220,7 +223,7 @@ describe("write-read", () => {
     expect(new Set(listReadDistances(last))).toEqual(new Set([0]));
   });
 
-  test("with data centres, clients form groups (one per centre) that read each other", () => {
+  test("clients in groups of one per data centre read each other's writes", () => {
     const workload = createTestWorkload("write-read", { records: 1000, clients: 8, centres: 3 });
     const clients = Array.from({ length: 8 }, (_, i) => workload.runClient(i, 8));
     const readerWriterPairs = new Set<string>();

@@ -7,6 +7,7 @@ import { fuzz } from "../../support/fuzz.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";
 import { createTestWorkload } from "./patterns.ts";
 
+/** A line is "operation,key,size". The size of a scan is a record count; a get of size 0 missed. */
 const LINES = [
   ...["get,apple,12", "set,pear,0", "add,plum,7", "GET,plum,", "scan,a,50"],
   ...["delete,apple,0", "read,fig,", "update,fig,300", "insert,apple,5"],
@@ -29,7 +30,8 @@ function formatNextOperations(
   return takeClientOperations(workload.runClient(client, clients), count).map((operation) => {
     const { kind, key, value, scanLength } = operation;
     const name = ["get", "set", "add", "scan", "", "delete"][kind];
-    return `${name},${decodeLatin1(key)},${kind === OperationKind.scan ? scanLength : value.length}`;
+    const size = kind === OperationKind.scan ? scanLength : value.length;
+    return `${name},${decodeLatin1(key)},${size}`;
   });
 }
 
@@ -267,12 +269,16 @@ test("fuzzed input is either rejected or yields a replayable trace", () => {
     accepts(input) {
       const trace = new OperationTrace(input);
       const { kinds, keys, amounts, sizes, firstSizes, loaded, table } = trace;
-      const isSize = (index: number | undefined) => sizes[index!] !== undefined;
+      // `amounts` holds the length of a scan, or else an index into `sizes`, as `firstSizes` does.
+      const isSizeIndex = (index: number | undefined) => sizes[index!] !== undefined;
       kinds.forEach((kind, i) => {
         assert(keys[i]! < table.count, `key ${keys[i]}`);
-        assert(kind === OperationKind.scan ? amounts[i]! > 0 : isSize(amounts[i]), `line ${i}`);
+        assert(
+          kind === OperationKind.scan ? amounts[i]! > 0 : isSizeIndex(amounts[i]),
+          `line ${i}`,
+        );
       });
-      assert(loaded.every((key) => isSize(firstSizes[key])));
+      assert(loaded.every((key) => isSizeIndex(firstSizes[key])));
       assert(new Set(loaded).size === loaded.length && loaded.length <= table.count);
       return true;
     },

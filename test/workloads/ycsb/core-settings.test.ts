@@ -55,6 +55,7 @@ const YCSB_DEFAULTS: Readonly<Record<string, string>> = {
 
 describe("effective property values", () => {
   test("default to those of YCSB", () => {
+    // `inForce` has the effective value of every property.
     const { inForce, warnings } = resolveProperties([], BASE);
     expect(inForce).toMatchObject(YCSB_DEFAULTS);
     expect(inForce.recordcount).toBe("1000");

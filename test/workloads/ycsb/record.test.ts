@@ -5,8 +5,8 @@ import { RecordLayout } from "../../../workloads/ycsb/record.ts";
 
 const CONSTANT = { fieldCount: 3, fieldLengthMaxBytes: 4, constant: true };
 
-function toBytes(toText: string): Uint8Array {
-  return Buffer.from(toText, "latin1");
+function toBytes(text: string): Uint8Array {
+  return Buffer.from(text, "latin1");
 }
 
 function toText(value: Uint8Array): string {
