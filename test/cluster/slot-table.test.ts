@@ -2,6 +2,9 @@ import { describe, expect, it } from "vitest";
 import { getRequestSequence, SLOTS, SlotTable } from "../../cluster/replication/request-table.ts";
 import { Random } from "../../workloads/random.ts";
 
+// A slot table holds a node's open requests. Each request number combines a slot with a sequence
+// number. "I1" and "I2" label the table's assertions: that a slot is free, and that a number is
+// open.
 describe("a slot table", () => {
   it("behaves like a Map, and never reuses a request number", () => {
     const random = new Random(1);

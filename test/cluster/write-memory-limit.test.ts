@@ -7,6 +7,7 @@ import { bytes, runInCluster } from "./replication/small-cluster.ts";
 
 test("clients may use half of the limit, and the rest is reserved for other nodes", () => {
   const limit = new WriteMemoryLimit(100);
+  // The second argument is true for a write from a client.
   expect(limit.tryReserve(40, true)).toBe(true);
   expect(limit.tryReserve(11, true)).toBe(false);
   expect(limit.tryReserve(60, false)).toBe(true);
@@ -30,6 +31,7 @@ test("a node limits the bytes of concurrent writes, but admits one of any size",
       // The network may reorder the writes.
       return (await Promise.all(puts)).sort();
     };
+    // The fate "not-done" means that the write certainly had no effect.
     const refused = "CLUSTER_OVERLOADED not-done";
     expect(await putAll(4, 900)).toEqual([refused, refused, "done", "done"]);
     expect(await putAll(2, 5000)).toEqual([refused, "done"]);

@@ -1,4 +1,5 @@
-// Checks that every engine accepts only bytes as a key, value or bound, in every method and thread.
+// Checks that every engine accepts only bytes as a key, value or bound, in every method and thread:
+// the owner thread, which opened the store, and a thread that attached to it.
 
 import vm from "node:vm";
 import { afterAll, describe, expect, test } from "vitest";

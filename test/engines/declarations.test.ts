@@ -15,6 +15,9 @@ import { engineNames, loadEngine } from "../../engines/registry.ts";
 import { nodeFileSystem } from "../../engines/storage/machine.ts";
 import { inTempDir } from "./support/stores.ts";
 
+// An engine module declares its settings, and its profiles: named presets of settings, each with a
+// `why` that describes the workloads it helps.
+
 const MIB = 2 ** 20;
 const CACHE_SIZES = [0, 100_000, MIB + 1, 32 * MIB, 2048 * MIB, 2 ** 36];
 

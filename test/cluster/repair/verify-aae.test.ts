@@ -1,5 +1,6 @@
-// The three cases of Riak's verify_aae test, without any reads: replicas converge through
-// anti-entropy alone, and then nothing more is repaired. The schedule starts all exchanges.
+// The three cases of Riak's verify_aae test (active anti-entropy), without any reads: replicas
+// converge through anti-entropy alone, and then nothing more is repaired. The schedule starts all
+// exchanges.
 
 import { describe, expect, test } from "vitest";
 import type { Partition } from "../../../cluster/repair/key-index.ts";
@@ -114,6 +115,7 @@ class Cluster {
     await network.runUntil(network.sleep(2 * INTERVAL_MS));
     const later = network.events.slice(first);
     expect(later.length).toBeGreaterThan(10);
+    // `end` is the outcome of an exchange.
     expect(later.filter(({ end }) => end !== "equal" && end !== "timeout")).toEqual([]);
     expect(later.reduce((sum, { keysCompared }) => sum + keysCompared, 0)).toBe(0);
     expect(this.#countMerges()).toBe(merges);

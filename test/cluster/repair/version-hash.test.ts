@@ -69,6 +69,7 @@ describe.each(POLICIES)("%s", (name) => {
 
   test("the remembered IDs of overwritten requests do not affect the hash", () => {
     const policy = createPolicy(name);
+    // `requestMemory` is the number of request IDs that a set remembers per actor.
     const noMemoryPolicy = createPolicy(name, { requestMemory: 0 });
     let shorter = 0;
     for (let seed = 1; seed <= 300; seed++) {
@@ -143,7 +144,7 @@ describe("the hash of a record", () => {
   });
   const set = policy.encode((written as { set: DvvSet }).set);
 
-  test("equals the hash of its version set, regardless of the replica's own epoch", () => {
+  test("equals the hash of its version set, whatever actor epoch precedes the set", () => {
     for (const epochPrefix of [[0], [9], [0x80, 0x01]]) {
       expect(computeRecordHash(KEY, new Uint8Array([...epochPrefix, ...set]))).toBe(
         computeVersionsHash(KEY, set),

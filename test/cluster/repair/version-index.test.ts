@@ -1,5 +1,6 @@
-// The index and the hash trees must match the data engine after random histories of writes, merges,
-// removals, growth, failed commits, clean stops and crashes.
+// The version index holds a hash of each key's versions for anti-entropy. The index and its hash
+// trees must match the data engine after random histories of writes, merges, removals, tree growth,
+// failed commits, clean stops and crashes.
 
 import { describe, expect, test } from "vitest";
 import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
@@ -197,6 +198,8 @@ describe("a write that races with the report of a failed write", () => {
     const failing = new Promise<void>((_, reject) => {
       fail = () => reject(new EngineError("ENGINE_NO_SPACE", "the disk is full"));
     });
+    // `stored` notifies the index of a write: the key, the old and new record, and the pending
+    // commit.
     node.index.stored(key, undefined, first, failing);
     // The engine has rolled back the first write, so the next write finds no record. The index has
     // not been notified of the failure yet.
@@ -220,6 +223,7 @@ describe("a write that races with the report of a failed write", () => {
       await node.network.sleep(100);
       return found;
     };
+    // Marks the key as dirty, so that the index reads its record again.
     node.index.doubt(key);
     await node.network.runUntil(node.network.sleep(50));
     await node.data.put(key, second);

@@ -1,4 +1,6 @@
-// Shorthand constructors of contacts, keyspaces and quorum requirements for this folder's tests.
+// Shorthand constructors of contacts, keyspaces and quorum requirements for this folder's tests. A
+// contact is a node that a request is sent to: a primary, a fallback for a primary that is down, or
+// a pending node, which becomes a replica once the current ring change completes.
 
 import { createKeyspace, type Keyspace } from "../../../cluster/keyspace.ts";
 import type { Contact, QuorumRequirement } from "../../../cluster/replication/consistency.ts";
@@ -13,7 +15,7 @@ export function createPrimary(node: string, dc = "a"): Contact {
 }
 
 export function createFallback(node: string, dc = "a"): Contact {
-  return { node, dc, role: "fallback", standsInFor: "gone" };
+  return { node, dc, role: "fallback", standsInFor: "down-primary" };
 }
 
 export function createPending(node: string, dc = "a"): Contact {

@@ -4,10 +4,14 @@ import { SLOTS } from "../../../cluster/replication/request-table.ts";
 import { Random } from "../../../workloads/random.ts";
 
 const WINDOW = 256;
+/** Sequence numbers that are this far apart belong to different runs of the sender's process. */
 const INCARNATION_GAP = 2 ** 22;
 /** The window moves in 32-bit words, so it may cover up to 31 fewer sequence numbers. */
 const WINDOW_MIN = WINDOW - 31;
 
+/**
+ * A request number combines a sequence number with a slot in the sender's table of open requests.
+ */
 const toRequestNumber = (sequence: number, slot = 7): number => sequence * SLOTS + slot;
 
 describe("duplicate messages", () => {
@@ -23,7 +27,7 @@ describe("duplicate messages", () => {
     }
   });
 
-  test.each([1, 2, 3, 4])("are detected as by a set, within the window (seed %i)", (seed) => {
+  test.each([1, 2, 3, 4])("match a reference Set, within the window (seed %i)", (seed) => {
     const random = new Random(seed);
     const filter = new DuplicateFilter<number>(WINDOW, INCARNATION_GAP);
     const model = new Set<number>();

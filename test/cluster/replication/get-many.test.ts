@@ -5,7 +5,7 @@ import { createPolicy } from "../../../cluster/versioning/policy.ts";
 
 const MIB = 1024 * 1024;
 
-test("a multi-get returns a per-key error for each value that does not fit", () => {
+test("a multi-get returns a per-key error for each value that overflows the response", () => {
   const policy = createPolicy("dvv");
   const request = { client: 1, number: 1 };
   const actor = { node: "n1", epoch: 1 };
@@ -26,6 +26,7 @@ test("a multi-get returns a per-key error for each value that does not fit", () 
   });
   const large = createEncodedSet(8 * MIB - 1);
   const small = createEncodedSet(1);
+  // The read of each key carries that key's index in its `attempt` field.
   keys.forEach((key, attempt) => {
     const answeredBy = () => ({ primaries: ["n1"], fallbacks: [], dcs: ["dc1"] });
     const read = { parts: { key, attempt }, answeredBy, local: { policy } };

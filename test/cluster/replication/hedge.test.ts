@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { HedgeBudget, type HedgeOptions } from "../../../cluster/replication/hedge.ts";
 import { Random } from "../../../workloads/random.ts";
 
+/** The number of recent latencies from which the hedge delay is computed. */
 const WINDOW = 1024;
 
 function createBudget(options: HedgeOptions, latenciesMs: Iterable<number>): HedgeBudget {

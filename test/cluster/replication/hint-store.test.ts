@@ -23,6 +23,7 @@ import { bytes } from "./small-cluster.ts";
 
 const clock = { now: 0, nowMs: () => clock.now, wallMs: () => 1e12 + clock.now };
 const probes = { buggify: () => false, mark: () => {}, isPlanted: () => false };
+/** Replaces the callback of `add` that would store the hinted write's data. */
 const storeNothing = (): void => {};
 
 async function open(disk: MemoryDisk, settings: Partial<HintLimits> = {}): Promise<HintStore> {

@@ -11,7 +11,7 @@ const LINEARIZABLE = { keyspace: { conflicts: "linearizable" } } as const;
 
 it.each([
   ["is recognised after any number of later writes", 1, 1100],
-  ["is not applied once its client was evicted, and its outcome is unknown", 300, 300],
+  ["has an unknown outcome, and is not applied, if the register evicted its client", 300, 300],
 ])("a retry %s", async (_, clients, writes) => {
   await runInCluster(LINEARIZABLE, async (cluster) => {
     const [at, other] = cluster.listPrimaries("k");
@@ -22,6 +22,7 @@ it.each([
       attemptTimeoutMs: 12_000,
       attemptsMax: 2,
     });
+    // Drop the responses to this client, so that it retries.
     const responseLink = network.link(at!, "client1");
     responseLink.oneWayCuts++;
     const once = trackPromise(client.put("data", bytes("k"), bytes("once")));
@@ -53,13 +54,14 @@ it("a duplicated datagram, or one far behind later ones, is not applied", async 
         epoch: 0,
         keyspace: "data",
         timeoutMs: 500,
-        // Each message has a new request ID; otherwise the register would detect the duplicate.
         key: bytes("k"),
         value: bytes(value),
+        // Each message has a new request ID; otherwise the register would detect the duplicate.
         id: { client: 5, number: responses.length },
         context: undefined,
         consistency: {},
         wantsValues: false,
+        // The client's lowest open request number, and the time for which it sends no retry.
         openFrom: 0,
         aloneMs: 500,
       };

@@ -53,11 +53,12 @@ async function listHeldKeys(cluster: SmallCluster, node: string, keys: readonly 
 }
 
 describe("hints", () => {
-  it("gh_riak_core_154: are still delivered after the nodes that hold them restart", async () => {
+  it("are delivered after their holders restart (riak_test gh_riak_core_154)", async () => {
     const events: HintsEvent[] = [];
     const onEvent = (event: NodeEvent): void => {
       if (event.kind === "hints") events.push(event);
     };
+    // `upkeepBytesPerSecond` limits the bandwidth of maintenance, which includes hint delivery.
     const slow = { ...sloppy, upkeepBytesPerSecond: 600, onEvent };
     await runInCluster(slow, async (cluster) => {
       const keys = findKeysOwnedBy(cluster, "n1", 150);
@@ -179,6 +180,7 @@ describe("hints", () => {
   });
 
   it("go to the other owners when they expire, and reach the target from there", async () => {
+    // `confirmMs` is how long a difference must persist before anti-entropy repairs it.
     const antiEntropy = { intervalMs: 600_000, confirmMs: 100 };
     const options = { ...sloppy, antiEntropy, hints: { windowMs: 3000 } };
     await runInCluster(options, async (cluster) => {
@@ -211,6 +213,7 @@ describe("hints", () => {
       const primaries = cluster.listPrimaries(key!);
       for (const node of primaries) cluster.setBelievedUp(node, false);
       await cluster.client().put("data", bytes(key!), bytes("a"));
+      // Replace the initial ring with one without n5, which is declared permanently lost (`gone`).
       const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
       const rules = { replicas: cluster.keyspace.replicas };
       const remainingNodes = cluster.ringNodes.slice(0, 4);

@@ -32,6 +32,8 @@ function createCount(
 }
 
 describe("the quorum state in Riak's test cases", () => {
+  // Columns: title, requirement (nodes, primaries), contacts, results, expected state and
+  // shortfall.
   test.each<[string, QuorumRequirement, readonly Contact[], string, QuorumState, string]>([
     ["w 3, 1 answered", createQuorum(3), P3, "+..", "waiting", "1 of 3 nodes"],
     ["w 3, 2 answered", createQuorum(3), P3, "++.", "waiting", "2 of 3 nodes"],
@@ -48,7 +50,7 @@ describe("the quorum state in Riak's test cases", () => {
     ["both unmet, pw > dw", createQuorum(2, 3), P3, "+--", "impossible", "1 of 3 primaries"],
     ["both unmet, pw < dw", createQuorum(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
     ["pw met, dw unmet", createQuorum(3, 2), P3, "++-", "impossible", "2 of 3 nodes"],
-    ["dw met, pw < dw unmet", createQuorum(2, 1), P1F2, "-++", "impossible", "0 of 1 primaries"],
+    ["dw met, smaller pw unmet", createQuorum(2, 1), P1F2, "-++", "impossible", "0 of 1 primaries"],
     ["fallbacks count for dw", createQuorum(2), P1F2, "-++", "met", ""],
     ["r 3, 2 ok, 1 failed", createQuorum(3), P3, "++-", "impossible", "2 of 3 nodes"],
     ["r 1, all 3 failed", createQuorum(1), P3, "---", "impossible", "0 of 1 nodes"],
@@ -57,9 +59,9 @@ describe("the quorum state in Riak's test cases", () => {
     ["pr 3, 2 primaries", createQuorum(3, 3), P2F1, "+++", "impossible", "2 of 3 primaries"],
     ["pr = r both unmet", createQuorum(3, 3), P3, "+-.", "impossible", "1 of 3 primaries"],
     ["pr < r both unmet", createQuorum(3, 2), P3, "+--", "impossible", "1 of 3 nodes"],
-    ["one dropped, pr 3 waits", createQuorum(2, 3), P3, "++.", "waiting", "2 of 3 primaries"],
-    ["one dropped, quorum is met", createQuorum(2), P3, "++.", "met", ""],
-    ["two dropped, quorum waits", createQuorum(2), P3, "+..", "waiting", "1 of 2 nodes"],
+    ["1 reply lost, pr 3 waits", createQuorum(2, 3), P3, "++.", "waiting", "2 of 3 primaries"],
+    ["1 reply lost, quorum is met", createQuorum(2), P3, "++.", "met", ""],
+    ["2 replies lost, quorum waits", createQuorum(2), P3, "+..", "waiting", "1 of 2 nodes"],
     ["no response required", createQuorum(0), P3, "...", "met", ""],
     ["too few contacts", createQuorum(3), P3.slice(1), "..", "impossible", "0 of 3 nodes"],
   ])("%s", (_, requirement, contacts, results, state, shortfall) => {
@@ -155,6 +157,7 @@ test("only the first result of each contact counts", () => {
   expect(count.isSettled).toBe(false);
   count.succeed(2);
   expect([count.state, count.isSettled]).toEqual(["met", true]);
+  // "I1" labels the assertion in quorum-count.ts that rejects a contact index out of range.
   expect(() => count.succeed(3)).toThrow("I1");
   expect(() => count.fail(-1)).toThrow("I1");
 });

@@ -1,5 +1,6 @@
 // The quorum requirement that each consistency level (as in Cassandra) or count (as in Riak)
-// yields.
+// yields. `createQuorum` takes the required number of nodes, of primaries, and of nodes per data
+// centre.
 
 import { describe, expect, test } from "vitest";
 import { ClusterError } from "../../../cluster/errors.ts";

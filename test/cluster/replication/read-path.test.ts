@@ -226,6 +226,7 @@ describe("rejected requests", () => {
     await runInCluster({}, async (cluster) => {
       const { datagramsSent } = cluster;
       const get = cluster.client().get("data", bytes("k"), options);
+      // The fate "not-done" means that the request certainly had no effect.
       await expect(get).rejects.toMatchObject({ code, fate: "not-done" });
       expect(cluster.datagramsSent).toBe(datagramsSent);
     });
@@ -238,6 +239,7 @@ describe("rejected requests", () => {
       network.attach("clientX", (_from, datagram) => responses.push(datagram) > 0);
       const header = { attempt: 1, epoch: 0, timeoutMs: 1000, id: { client: 1, number: 1 } };
       const put = { kind: Kind.put, ...header, keyspace: "data", key: bytes("k") } as const;
+      // The client's lowest open request number, and the time for which it sends no retry.
       const times = { openFrom: 0, aloneMs: 1000 };
       const writeFields = { context: undefined, consistency: {}, wantsValues: false, ...times };
       const rest = { value: bytes("v"), ...writeFields };
@@ -284,6 +286,7 @@ it("an overloaded node rejects a request that was queued for too long", async ()
   await runInCluster({}, async (cluster) => {
     const at = cluster.listPrimaries("k")[0]!;
     const put = () => cluster.client({ at }).put("data", bytes("k"), bytes("a"));
+    // `waitedMs` is the queue delay that nodes see for every datagram.
     cluster.waitedMs = 900;
     await put();
     cluster.waitedMs = 1100;

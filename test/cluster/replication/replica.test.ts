@@ -1,5 +1,5 @@
-// A single replica: dropping a key, which gets a new epoch if it is written again, and concurrent
-// writes.
+// A single replica: dropping a key, which gets a new actor epoch (the incarnation in its version
+// vector) if it is written again, and concurrent writes.
 
 import { expect, test } from "vitest";
 import { Replica } from "../../../cluster/replication/replica.ts";

@@ -10,7 +10,7 @@ import { ClusterNode } from "../../../cluster/node.ts";
 import type { NodeParts } from "../../../cluster/node-parts.ts";
 import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf, type Ring, type RingNode } from "../../../cluster/ring/ring.ts";
-import type { NodeId } from "../../../cluster/runtime.ts";
+import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import type { DistanceLookup } from "../../../cluster/simulation/world/network.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { createPolicy } from "../../../cluster/versioning/policy.ts";
@@ -28,6 +28,7 @@ export const bytes = (text: string): Uint8Array => encoder.encode(text);
 export const toSortedTexts = (values: readonly Uint8Array[]): string[] =>
   values.map((value) => decoder.decode(value)).sort();
 
+/** The node options that are passed on. `upkeepBytesPerSecond` limits maintenance traffic. */
 type ForwardedOption =
   | ("requestsMax" | "requestBytesMax" | "pending" | "antiEntropy" | "upkeepBytesPerSecond")
   | ("hints" | "membership" | "autoscale" | "onEvent");
@@ -42,7 +43,8 @@ export interface SmallClusterOptions extends Pick<NodeParts, ForwardedOption> {
   /** A node that runs without anti-entropy, even if `antiEntropy` is set. */
   readonly withoutAntiEntropy?: NodeId;
   /**
-   * If set, nodes outside the initial ring are not given the ring, and must learn it from these.
+   * If set, nodes outside the initial ring are not given the ring, and must learn it from these
+   * seed nodes.
    */
   readonly seeds?: readonly NodeId[];
   /** Returns the options that differ for one node. It is called each time the node starts. */
@@ -67,7 +69,10 @@ export class SmallCluster {
   readonly failingWrites = new Set<NodeId>();
   /** The nodes whose reads fail. */
   readonly failingReads = new Set<NodeId>();
-  /** The engines, keyed by "node folder", so that a test can modify them directly. */
+  /**
+   * The engines, keyed by node id and directory joined with a space, so that a test can modify them
+   * directly.
+   */
   readonly engines = new Map<string, Engine>();
   /** The number of datagrams sent between nodes, excluding those to and from clients. */
   datagramsSent = 0;
@@ -108,19 +113,7 @@ export class SmallCluster {
       standbyNodes: options.standBy ?? [],
       getDistance: options.getDistance,
       boot: (runtime, watch) => {
-        const { network } = runtime;
-        const countingNetwork = {
-          send: (to: NodeId, datagram: Uint8Array) => {
-            if (!to.startsWith("client")) this.datagramsSent++;
-            network.send(to, datagram);
-          },
-          onDatagram: (handler: Parameters<typeof network.onDatagram>[0]) =>
-            network.onDatagram((from, datagram) => handler(from, datagram, this.waitedMs)),
-        };
-        // Disable `buggify`, so that only the test injects faults.
-        const isPlanted = (bug: string) => options.planted?.includes(bug) === true;
-        const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
-        const nodeRuntime = { ...runtime, network: countingNetwork, probes };
+        const nodeRuntime = this.#instrumentRuntime(runtime);
         const isMember = members.some(({ id }) => id === runtime.nodeId);
         const node = new ClusterNode(nodeRuntime, {
           // The node ignores the options that are meant for this class.
@@ -263,6 +256,23 @@ export class SmallCluster {
     return new Promise((resolve) => {
       this.world.scheduler.schedule(ms * 1000, resolve);
     });
+  }
+
+  /** Returns a runtime that counts datagrams, reports `waitedMs`, and enables the planted bugs. */
+  #instrumentRuntime(runtime: Runtime): Runtime {
+    const { network } = runtime;
+    const countingNetwork = {
+      send: (to: NodeId, datagram: Uint8Array) => {
+        if (!to.startsWith("client")) this.datagramsSent++;
+        network.send(to, datagram);
+      },
+      onDatagram: (handler: Parameters<typeof network.onDatagram>[0]) =>
+        network.onDatagram((from, datagram) => handler(from, datagram, this.waitedMs)),
+    };
+    // Disable `buggify`, so that only the test injects faults.
+    const isPlanted = (bug: string) => this.#options.planted?.includes(bug) === true;
+    const probes = { ...runtime.probes, buggify: () => false, mark: () => {}, isPlanted };
+    return { ...runtime, network: countingNetwork, probes };
   }
 
   #findUpNode(node: NodeId): NodeId {

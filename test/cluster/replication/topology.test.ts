@@ -7,6 +7,9 @@ import { positionOf } from "../../../cluster/ring/ring.ts";
 import { createEvenRing, createRacks } from "../ring/clusters.ts";
 import { createUsersKeyspace } from "./contacts.ts";
 
+/**
+ * A node id is the data centre, the rack number, and the node's index in the rack, as in "a1-0".
+ */
 const nodes = [...createRacks([2, 2], "a"), ...createRacks([1, 1], "b")];
 const owners = ["a0-0", "b0-0", "a1-0", "a0-1", "b1-0", "a1-1", "a0-0", "a0-1"];
 const ring = createEvenRing(nodes, owners);
@@ -75,6 +78,7 @@ test("a pending node that is not in the ring fails an assertion", () => {
 });
 
 test("replicas in a data centre without nodes are rejected, naming the data centre", () => {
+  // The ownership record of a new cluster, with its initial ring.
   const founding = foundingOwnership("c", ring, ["a0-0"]);
   const make = () => topologyOf(founding, createUsersKeyspace({ a: 2, c: 1 }));
   expect(make).toThrow(ClusterError);
@@ -82,7 +86,7 @@ test("replicas in a data centre without nodes are rejected, naming the data cent
     'keyspace "users" requires 1 replicas in data centre "c", which has no nodes; use one of a, b',
   );
   expect(topologyOf(founding, createUsersKeyspace({ a: 2, c: 0 })).n).toBe(2);
-  // At a later epoch this is accepted, because the data centre may have been lost.
+  // At a later ring epoch this is accepted, because the data centre may have been lost.
   const later = { ...founding, epoch: founding.epoch + 3 };
   expect(topologyOf(later, createUsersKeyspace({ a: 2, c: 1 })).n).toBe(3);
 });

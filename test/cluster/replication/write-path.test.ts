@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { bytes, runInCluster, toSortedTexts } from "./small-cluster.ts";
 
+// In an error, the fate "not-done" means that the write certainly had no effect, and "unknown" that
+// it may have.
+
 const QUORUM = { consistency: { level: "QUORUM" } } as const;
 
 describe("a write", () => {
@@ -211,7 +214,7 @@ describe("quorums", () => {
     const pending = (): readonly string[] => ["n5"];
     await runInCluster({ nodes: { dc1: 5 }, pending }, async (cluster) => {
       const key = ["k1", "k2", "k3", "k4", "k5", "k6"].find(
-        (it) => !cluster.listPrimaries(it).includes("n5"),
+        (candidate) => !cluster.listPrimaries(candidate).includes("n5"),
       )!;
       const [first, second] = cluster.listPrimaries(key);
       const client = cluster.client({ at: first! });

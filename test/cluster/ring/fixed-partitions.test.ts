@@ -1,5 +1,7 @@
 // The fixed-partitions strategy: shares proportional to capacity, replicas spread over racks and
-// data centres, and deterministic plans.
+// data centres, and deterministic plans. `plan` computes a ring from the previous one. Its
+// `violations` count replicas that share a node or a rack, and replicas that a data centre has too
+// few nodes for.
 
 import { describe, expect, test } from "vitest";
 import { checkLists, checkMovement, checkOwnership } from "../../../cluster/checking/placement.ts";
@@ -117,7 +119,7 @@ describe("data centres", () => {
     expectValidRing(ring, rules);
   });
 
-  test("all give partitions to a node that joins one of them, and little else moves", () => {
+  test("all cede partitions to a node that joins any one, and little else moves", () => {
     const strategy = fixedPartitions(1024);
     const first = plan(undefined, nodes, rules, strategy, new Random(1));
     const joined = [...nodes, { id: "new", capacity: 1, rack: "rack1", dc: "b" }];

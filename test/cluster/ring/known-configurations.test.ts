@@ -1,7 +1,8 @@
 // Configurations that are known from riak_core to be hard, or to have failed there: its
 // known_hard_tests, the location tests of its claim modules, and its two regressions (riak_core's
-// docs/claim-fixes.md). A Riak location is a rack here. Violations are recounted window by window,
-// as riak_core counts them.
+// docs/claim-fixes.md). A Riak location is a rack here. A violation is a node or rack that occurs
+// twice among n consecutive partitions. Violations are recounted window by window, as riak_core
+// counts them.
 
 import { describe, expect, test } from "vitest";
 import { fixedPartitions } from "../../../cluster/ring/fixed-partitions.ts";

@@ -1,5 +1,7 @@
 // Compares the lower bound of a placement's score with the best of all placements, on rings that
-// are small enough for an exhaustive search.
+// are small enough for an exhaustive search. A `Circle` is a placement of partitions (slots) on
+// nodes. Its score counts the moved slots, and the conflicts: repeats of a node within `nodeWindow`
+// consecutive slots, or of a rack within `rackWindow`.
 
 import { expect, test } from "vitest";
 import {

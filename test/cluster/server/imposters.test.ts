@@ -18,8 +18,8 @@ import { encodeMessage } from "../../../cluster/wire/codec.ts";
 import { Kind } from "../../../cluster/wire/message.ts";
 import { createClientRuntime, startSingleNode } from "./single-node.ts";
 
-const READ_TOKEN = "token-of-one-who-reads";
-const WRITE_TOKEN = "token-of-one-who-writes";
+const READ_TOKEN = "token-of-a-reading-client";
+const WRITE_TOKEN = "token-of-a-writing-client";
 const KEY = new TextEncoder().encode("k");
 const VALUE = new TextEncoder().encode("precious");
 
@@ -50,7 +50,10 @@ async function read(): Promise<string> {
   return values.map((value) => new TextDecoder().decode(value)).join();
 }
 
-/** Creates a network with the given identity. `lost` resolves when the node ends the stream. */
+/**
+ * Creates a network with the given identity; an empty address identifies a client. `lost` resolves
+ * when the node ends the stream.
+ */
 function createPeerAs(name: string, address: string, token: string | undefined) {
   const lost = Promise.withResolvers<void>();
   const network = new GrpcNetwork({
@@ -85,6 +88,8 @@ test.each([READ_TOKEN, WRITE_TOKEN])(
     const { network, lost } = createPeerAs("n2", "", token);
     await network.connect(node.address);
     const { ownership } = node.node;
+    // Forge an ownership record with a much newer ring epoch. `founding` identifies the cluster's
+    // initial ring.
     const text = encodeOwnership({ ...ownership, epoch: 1000, since: { n1: 1000 } });
     const { cluster, founding } = ownership;
     const payload = encodeOwnershipMessage({ kind: "deliver", text, cluster, founding });

@@ -38,6 +38,7 @@ describe("the settings of a node", () => {
 
   test("can be overridden by environment variables", () => {
     const environment = { RINGBENCH_NODE_LISTEN: "127.0.0.1:9", RINGBENCH_NODE_CACHE_BYTES: "7" };
+    // `scratch` marks the stores as disposable: a power loss may destroy them.
     const moreVariables = { RINGBENCH_NODE_SCRATCH: "true", OTHER: "x" };
     const config = parseNodeConfig(VALID_CONFIG, { ...environment, ...moreVariables });
     expect(config).toMatchObject({ listen: "127.0.0.1:9", cacheBytes: 7, scratch: true });

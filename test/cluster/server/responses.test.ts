@@ -1,5 +1,6 @@
 // Responses to gRPC clients in other languages. Such clients accept messages of up to 4 MiB unless
-// configured otherwise, and may choose any operation ids.
+// configured otherwise, and may choose any operation ids. A session is a call of the streaming
+// method `Session`.
 
 import fs from "node:fs";
 import os from "node:os";

@@ -10,6 +10,7 @@ import { Random } from "../../../workloads/random.ts";
 
 const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 
+/** Returns a runtime on the real clock. `turns` schedules work for a later event-loop tick. */
 export function createClientRuntime(name: string) {
   return { ...createRuntimeWithoutNetwork(name, SYSTEM_TIME), turns: systemTimer };
 }

@@ -8,6 +8,10 @@ import type { SimulatedFault } from "../../../cluster/simulation/world/faults.ts
 import { Random } from "../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "./run-scenario.ts";
 
+// The envelope of a scenario is the set of fault limits within which its guarantees hold. A plan is
+// the list of faults and operations that a seed generates. envelope.ts asserts that a plan is
+// within the limits (I1), and has no fault that loses acknowledged writes at its durability (I2).
+
 const IDS = ["n1", "n2", "n3", "n4"];
 
 function createDiskLoss(node: string, atMs: number): SimulatedFault {

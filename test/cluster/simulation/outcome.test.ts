@@ -7,15 +7,15 @@ function sumCounts(a: Counts, b: Counts): Counts | undefined {
 
 describe("the counts of a scenario", () => {
   test("are summed by name, including nested groups", () => {
-    const a = { reads: 2, sides: { minority: { asked: 3 } } };
-    const b = { reads: 5, sides: { minority: { asked: 4, answered: 1 }, majority: { asked: 9 } } };
+    const a = { reads: 2, sides: { minority: { sent: 3 } } };
+    const b = { reads: 5, sides: { minority: { sent: 4, succeeded: 1 }, majority: { sent: 9 } } };
     const sum = {
       reads: 7,
-      sides: { minority: { asked: 7, answered: 1 }, majority: { asked: 9 } },
+      sides: { minority: { sent: 7, succeeded: 1 }, majority: { sent: 9 } },
     };
     expect(sumCounts(a, b)).toEqual(sum);
     expect(sumCounts(b, a)).toEqual(sum);
-    expect(a.sides).toEqual({ minority: { asked: 3 } });
+    expect(a.sides).toEqual({ minority: { sent: 3 } });
   });
 
   test("are absent from the sum if neither outcome has any", () => {

@@ -1,4 +1,5 @@
-// Runs a scenario on the given seeds. A failing plan is shrunk only if the options request it.
+// Runs a simulation scenario on the given seeds. A failing plan (the faults and operations of a
+// seed) is shrunk only if the options request it.
 
 import type { Scenario } from "../../../cluster/simulation/scenario.ts";
 import {

@@ -9,6 +9,9 @@ const faults: SimulatedFault[] = Array.from({ length: 40 }, (_, i) => ({
   forMs: 1,
   node: `n${i}`,
 }));
+/**
+ * The faults and operations of a run. Shrinking returns, as `kept`, the indexes that still fail.
+ */
 const plan: SeedPlan = {
   nodes: [],
   chaosMs: 1000,

@@ -1,5 +1,5 @@
-// Tests the code around simulation runs: interruption, plans with an operation removed, and
-// reporting.
+// Tests the code around simulation runs: interruption, plans (the faults and operations of a seed)
+// with an operation removed, and reporting.
 
 import { expect, test } from "vitest";
 import { buildSimDocument, formatSimDocument } from "../../../bench/cli/commands/sim/document.ts";
@@ -27,9 +27,9 @@ test("an interrupted run stops at once, and its seed is not counted", async () =
     },
     isInterrupted: () => shouldStop,
   });
-  expect({ seeds, judged: checkedSeeds, violations }).toEqual({
+  expect({ seeds, checkedSeeds, violations }).toEqual({
     seeds: 1,
-    judged: [7],
+    checkedSeeds: [7],
     violations: [],
   });
   expect(reachedTimesMs.at(-1)).toBeLessThan(12_000);
@@ -90,6 +90,7 @@ test("a run that throws is reported as a violation, and later seeds still run", 
   const options = { seeds: [7, 8, 9], minutes: 0.02 };
   const { seeds, violations } = await runScenario(scenario, options);
   expect(seeds).toBe(3);
+  // The "processes" checker reports unexpected errors.
   expect(violations.map(({ seed, checker }) => [seed, checker])).toEqual([[8, "processes"]]);
   expect(violations[0]!.message).toContain("a checker failed");
 });

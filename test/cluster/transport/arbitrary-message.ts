@@ -38,9 +38,14 @@ const mode: fc.Arbitrary<ReadMode> = fc.record({
 });
 
 const clientRequestFields = { attempt: number, epoch: number, keyspace: name, timeoutMs: number };
+/**
+ * For deduplication: the client's lowest open request number, and the time for which it sends no
+ * retry.
+ */
 const orderingFields = { openFrom: fc.constant(0), aloneMs: number };
 const replicaRequestFields = { number, epoch: number, keyspace: name };
 
+/** `fate` is whether a failed write may still have taken effect. */
 const error: fc.Arbitrary<AnswerMessage["error"]> = fc.option(
   fc.record({ code, text, fate: fc.constantFrom("not-done", "unknown") }),
   { nil: undefined },
@@ -62,6 +67,7 @@ const entry: fc.Arbitrary<ManyEntry> = fc.record(
 
 type KindName = keyof typeof Kind;
 
+/** The keys and version sets that one node returns for its part of a scan. */
 const scanPartRows = fc.array(fc.tuple(bytes, bytes), { maxLength: 4 });
 
 /** One generator per message kind. The type makes a kind without a generator a compile error. */
@@ -175,6 +181,8 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
       keys: rows.map(([key]) => key),
       versions: rows.map(([, set]) => set),
     })),
+  // The remaining kinds wrap the messages of other protocols: `plan` those of ring changes, and
+  // `entropy` those of anti-entropy.
   consensus: fc.record({ kind: fc.constant(Kind.consensus), keyspace: name, payload: bytes }),
   plan: fc.record({ kind: fc.constant(Kind.plan), keyspace: name, payload: bytes }),
   entropy: fc.record({ kind: fc.constant(Kind.entropy), keyspace: name, payload: bytes }),

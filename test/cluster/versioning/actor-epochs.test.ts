@@ -1,5 +1,6 @@
-// Tests the sequence of epochs across restarts, crashes and corruption, on a disk that loses
-// unsynced data.
+// Tests the sequence of actor epochs across restarts, crashes and corruption, on a disk that loses
+// unsynced data. An actor epoch is the incarnation number under which a replica appears in version
+// vectors. `start` reports the state in which the epoch file was found at startup.
 
 import { describe, expect, it } from "vitest";
 import { ActorEpochs } from "../../../cluster/versioning/replica-versions.ts";
@@ -11,6 +12,7 @@ import { fuzz } from "../../support/fuzz.ts";
 
 const DIR = "/replica/epochs";
 const FILE = `${DIR}/EPOCHS`;
+/** The number of epochs that one write of the file reserves. */
 const LEASE_EPOCHS = 65_536;
 
 function open(

@@ -1,5 +1,7 @@
 // Tests the binary and text encodings of version sets and contexts: the decoders accept exactly
-// what the encoders write.
+// what the encoders write. A set has one entry per actor, whose `slots` are its latest versions. In
+// the text form, an entry is node@epoch:counter[client#request,...], and a trailing ~ms.counter is
+// a timestamp.
 
 import assert from "node:assert";
 import fc from "fast-check";

@@ -1,5 +1,6 @@
-// The test vectors of the authors' reference implementation (ricardobcl/Dotted-Version-Vectors,
-// dvvset.erl), with its variable names.
+// The test vectors of the reference implementation of dotted version vector sets
+// (ricardobcl/Dotted-Version-Vectors, dvvset.erl), with its variable names. A set is written as its
+// entries, each [actor, counter, values], followed by its anonymous values (see notation.ts).
 
 import { describe, expect, it } from "vitest";
 import {

@@ -1,4 +1,5 @@
-// Tests which version wins under last-write-wins, and which overwrites count as lost updates.
+// Tests which version wins under last-write-wins, and which overwrites count as lost updates. In a
+// put, `by` is the coordinating node and `number` is the client's request number.
 
 import { describe, expect, it } from "vitest";
 import type { VersioningError } from "../../../cluster/versioning/errors.ts";

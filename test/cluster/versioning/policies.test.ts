@@ -1,4 +1,5 @@
-// Tests each conflict policy on scenarios with a known correct result.
+// Tests each conflict policy on scenarios with a known correct result. In a put, `by` is the
+// coordinating node and `number` is the client's request number.
 
 import { describe, expect, it } from "vitest";
 import {

@@ -10,7 +10,10 @@ const POLICY_NAMES: readonly PolicyName[] = ["dvv", "vector-clock", "lww"];
 const IS_NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 vi.setConfig({ testTimeout: IS_NIGHTLY ? 600_000 : 60_000 });
 const RUNS = IS_NIGHTLY ? 10_000 : 300;
-/** A request memory that is large enough to remember every request of an execution. */
+/**
+ * A value for `requestMemory`, the number of request IDs that a set remembers per actor to
+ * recognise retries. It is large enough for every request of an execution.
+ */
 const REMEMBER_ALL = 1000;
 
 function execute(name: PolicyName, steps: readonly Step[], requestMemory?: number): Execution {

@@ -9,12 +9,18 @@ import { ActorEpochs, ReplicaVersions } from "../../../cluster/versioning/replic
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 
-/** Whether a replica starts a new epoch after it may have lost data. */
+/**
+ * Whether a replica starts a new actor epoch (a new identity in version vectors) after it may have
+ * lost data.
+ */
 type EpochMode = "on" | "off";
 
 const REPLICAS = 3;
 const RUNS = process.env.RINGBENCH_NIGHTLY === "1" ? 10_000 : 500;
 
+/**
+ * `at` is the index of the replica that acts. A write uses the context of replica `readAt`, if any.
+ */
 type Step =
   | { readonly kind: "write"; readonly at: number; readonly readAt: number | undefined }
   | { readonly kind: "send"; readonly at: number; readonly to: number }

@@ -14,7 +14,10 @@ import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
 import { Random } from "../../../workloads/random.ts";
 import { decodeVersionText } from "./notation.ts";
 
-/** Whether a replica starts a new epoch after it may have lost data. */
+/**
+ * Whether a replica starts a new actor epoch (a new identity in version vectors) after it may have
+ * lost data.
+ */
 type EpochMode = "on" | "off";
 
 const encoder = new TextEncoder();

@@ -1,4 +1,6 @@
-// When a retried request is coordinated twice, its two events count as one write.
+// When a retried request is coordinated twice, its two events count as one write. In a put, `by` is
+// the coordinating node and `number` is the client's request number. `requestMemory` is the number
+// of request IDs that a set remembers per actor after they were overwritten.
 
 import { describe, expect, it } from "vitest";
 import { type DvvSet, EMPTY_SET } from "../../../cluster/versioning/dvv-set.ts";
@@ -64,7 +66,7 @@ describe.each(SIBLING_POLICIES)("%s: a request that was coordinated by two nodes
     }
   });
 
-  it("stays overwritten in a merge with both events, even with no request memory", () => {
+  it("stays overwritten in a merge with both events, even if no IDs are remembered", () => {
     const forgetful = createPolicy(name, { requestMemory: 0 });
     const set = put(forgetful, atA, { value: "w", context, by: "a", number: 2, client: 2 });
     expect(readSiblingTexts(forgetful, forgetful.merge(set, policy.merge(atA, atB)))).toEqual([

@@ -1,4 +1,5 @@
-// The test vectors of Voldemort's VectorClockTest and ReadRepairerTest.
+// The test vectors of Voldemort's VectorClockTest and ReadRepairerTest. `clock(1, 1, 2)` is a clock
+// with two events of node 1 and one of node 2. An epoch is an incarnation number of a node.
 
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -59,6 +60,9 @@ const b = clock(1, 2, 3, 3);
 const createRepairs = (nodes: readonly number[], versions: readonly VectorClock[]) =>
   nodes.flatMap((node) => versions.map((version): [number, VectorClock] => [node, version]));
 
+/**
+ * Each case: a title, the clocks that each node returned, and the expected [node, clock] repairs.
+ */
 const cases: readonly (readonly [string, Replies, readonly (readonly [number, VectorClock])[]])[] =
   [
     ["all replicas are equal", { 1: [clock(1, 2)], 2: [clock(1, 2)], 3: [clock(1, 2)] }, []],

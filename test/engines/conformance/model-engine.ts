@@ -37,6 +37,7 @@ interface ModelSnapshot extends Snapshot {
 export class ModelEngine implements Engine {
   readonly name: string;
   readonly durability: EngineOptions["durability"];
+  /** A write is visible to reads as soon as the call returns, before it is acknowledged. */
   readonly showsWrites = true;
   readonly #module: EngineModule;
   readonly #options: EngineOptions;
@@ -45,6 +46,7 @@ export class ModelEngine implements Engine {
   readonly #log: ModelLog;
   #state = new Model();
   #closed = false;
+  /** Serves the requests of other threads, once the store has been shared. */
   #owned: OwnedEngine | undefined;
   #sharedPosition = 0;
   #writesThisTick = 0;

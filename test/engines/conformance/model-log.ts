@@ -68,6 +68,7 @@ export class ModelLog {
   readonly #durability: Durability;
   readonly #bug: Bug;
   #pending: Uint8Array[] = [];
+  /** The size of the file at the last sync of an append. */
   #syncedAt = 0;
   sizeBytes = 0;
 

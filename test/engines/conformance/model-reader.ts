@@ -37,6 +37,7 @@ export class ModelReader extends FollowingReader<never> {
 
   protected applyUpdate(): void {}
 
+  /** Never reads locally: `retry` makes the base class forward the read to the owner thread. */
   protected read(): typeof FollowingReader.retry {
     return FollowingReader.retry;
   }

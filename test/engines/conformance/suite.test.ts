@@ -38,7 +38,7 @@ function createOptions(name: string) {
   };
 }
 
-test("each case has a unique name that starts with its topic, and a known rule", () => {
+test("each case has a unique name that starts with its topic, and a contract rule", () => {
   const names = conformanceCases().map((testCase) => testCase.name);
   expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(name).toMatch(/^[a-z]+: /);
@@ -69,14 +69,14 @@ test("a report lists every case, and counts the cases by outcome", async () => {
   expect(failed + passed + notApplicable).toBe(results.length);
 });
 
-test("without a specifier, a case that needs a child process is not applicable", async () => {
+test("a case that needs a child process is skipped without a module specifier", async () => {
   const { specifier: _, ...rest } = createOptions("no specifier");
   const testCase = conformanceCases().find(({ name }) => name.startsWith("crash: kill -9 at os"))!;
   const result = await runConformanceCase(testCase, createModelModule("none"), rest);
   expect(result.outcome).toBe("not-applicable");
 });
 
-test("a case is not applicable if the manifest omits its level or feature", async () => {
+test("a case is not applicable if `supports` omits its durability level or feature", async () => {
   const correct = createModelModule("none");
   const supports = { ...correct.supports, durability: ["os"] as const, snapshot: false };
   const module = { ...correct, supports };
@@ -109,7 +109,11 @@ test("an engine that skips log checksums is caught, even if values have their ow
   expect(nullResult).toMatchObject({ reason: "supports.persistent is false" });
 });
 
-/** For each bug, the name prefix of the cases of which at least one must fail. */
+/**
+ * For each bug, the name prefix of the cases of which at least one must fail. In the names, `os`,
+ * `group` and `sync` are durability levels, and `showsWrites` means that writes are visible before
+ * they are acknowledged.
+ */
 const CAUGHT_BY: Readonly<Partial<Record<Bug, string>>> = {
   "an empty value reads as absent": "basics: an empty value",
   "the empty key reads as absent": "basics: the empty key",

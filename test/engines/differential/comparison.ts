@@ -1,4 +1,5 @@
-// Runs one operation list on the model and the engines in lockstep.
+// Runs one operation list on the reference model and the engines in lockstep. A subject is a
+// wrapper that applies operations to the model or to one engine.
 //
 // Each operation runs on the model, then on each engine. The first result that differs from the
 // model's ends the run. An operation that an engine does not support is skipped for that engine

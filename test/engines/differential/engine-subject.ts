@@ -1,5 +1,6 @@
 // Drives one engine in a differential run: opens it, applies operations, and closes or kills it and
-// reopens it with other options.
+// reopens it with another variant (a set of options). Snapshots and cursors are kept in numbered
+// slots. The operations are documented in operation.ts.
 
 import path from "node:path";
 import { WriteBatch } from "../../../engines/batch.ts";

@@ -1,4 +1,5 @@
-// The simple reference model with which all engines are compared.
+// The simple reference model with which all engines are compared. Snapshots and cursors are kept in
+// numbered slots. The operations are documented in operation.ts.
 
 import { Model, type ModelRecord } from "../../../engines/conformance/model.ts";
 import type { Operation, Range, Write } from "./operation.ts";

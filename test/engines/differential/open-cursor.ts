@@ -4,7 +4,7 @@ import type { Cursor, Engine, ScanChunk } from "../../../engines/engine.ts";
 
 export interface OpenCursor {
   readonly cursor: Cursor;
-  /** The slot of the snapshot that the cursor reads from. */
+  /** The numbered slot (see operation.ts) that holds the snapshot from which the cursor reads. */
   readonly snapshot: number | undefined;
   chunk: ScanChunk | undefined;
   /** The index of the next record in the chunk. */

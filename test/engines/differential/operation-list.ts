@@ -6,6 +6,7 @@ import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import { type KeyLimits, KeyPool } from "./key-pool.ts";
 import type { Operation, Range, Write } from "./operation.ts";
 
+/** The number of slots for open cursors, and for open snapshots. */
 const SLOTS = 3;
 const POOL_SIZES = [6, 40, 40, 300, 300, 2000];
 /** The weight of each kind of operation, roughly in thousandths. */

@@ -55,6 +55,9 @@ export type Operation =
   | {
       readonly kind: "reopen";
       readonly how: "close" | "closeEngineOnly" | "kill";
+      /**
+       * Selects the variant (set of engine options) to reopen with, modulo the number of variants.
+       */
       readonly variant: number;
     };
 

@@ -1,4 +1,6 @@
-// Reports a divergence: the seed, the failing operation, and the shortest list that reproduces it.
+// Reports a divergence of an engine from the model: the seed, the failing operation, and the
+// shortest list of operations that reproduces it. A variant is a set of options with which the
+// engine is opened.
 
 import { CaseRandom } from "../../../engines/conformance/bytes.ts";
 import { compareEngines, type Divergence } from "./comparison.ts";

@@ -28,6 +28,7 @@ const SETTINGS: Readonly<
     blockBytes: [64, 512, 4 * KIB],
     filterBitsPerKey: [0, 2, 10],
     filter: ["bloom", "fuse"],
+    // Whether the filters of smaller sorted runs get more bits per key.
     filterBitsByRun: [false, true],
     compress: [false, true],
     tableBytes: [4 * KIB, 16 * KIB],

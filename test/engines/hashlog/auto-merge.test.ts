@@ -105,6 +105,7 @@ describe("automatic merge", () => {
   it("loses nothing when a group of writes fails during a merge", async () => {
     for (let failAt = 30; failAt <= 330; failAt += getSampleStride(10)) {
       await inTempDir(async (dir) => {
+        // The failing write stores half of its bytes first.
         const fault = { failAt, code: "ENOSPC", partial: 0.5, only: "write" };
         const fileSystem = new FaultyFileSystem(fault);
         const options = { settings, fileSystem, writeGrouping: "tick" } as const;

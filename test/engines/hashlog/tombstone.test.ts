@@ -76,6 +76,7 @@ class TestStore {
       onDropped: () => {},
       count: () => {},
     };
+    // `listed` holds the segments that are in the manifest.
     const before = new Set(table.listed);
     const job = new MergeJob(store, inputs, 1024 * 1024);
     for (let step = 0; step < 20 && !job.isDone; step++) job.step(100, false);
@@ -83,6 +84,7 @@ class TestStore {
     expect(table.listed.some((segment) => inputs.includes(segment))).toBe(false);
     const kept: number[] = [];
     for (const output of table.listed.filter((segment) => !before.has(segment))) {
+      // `provenBytes` is the length of the file that is known to be intact.
       const { sizeBytes: provenBytes } = output;
       const scan = { file: output.file, fileId: output.id, from: LOG_HEADER_BYTES };
       scanLog({ ...scan, durability: "os", isLast: false, provenBytes }, (buffer, at) => {
@@ -98,6 +100,8 @@ class TestStore {
 const { put, delete: remove } = RecordKind;
 
 describe("tombstones in a merge", () => {
+  // Columns: title, the records of each segment, the indexes of the segments to merge, and the
+  // sequence numbers of the surviving tombstones.
   it.each<[string, readonly TestRecord[][], readonly number[], readonly number[]]>([
     [
       "are kept if an older record is in another segment",

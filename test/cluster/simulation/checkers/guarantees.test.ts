@@ -56,7 +56,7 @@ describe("the guarantees of consistency levels", () => {
   });
 });
 
-test("drawn faults destroy fewer disks of a key than a write has copies", () => {
+test("generated faults destroy fewer replicas of a key than a write has copies", () => {
   let losses = 0;
   for (let seed = 0; seed < 10; seed++) {
     const random = new Random(seed);
@@ -74,6 +74,7 @@ test("drawn faults destroy fewer disks of a key than a write has copies", () => 
   expect(losses).toBeGreaterThan(10);
 });
 
+/** Returns settings for a shape, which is the configuration of a simulated cluster. */
 function createShapeSettings(
   quorum: "strict" | "sloppy",
   write: Consistency,
@@ -101,6 +102,7 @@ describe("the checker of response metadata", () => {
     const shape: SimulatedCluster = { ...others, ...createShapeSettings(quorum, write), ringNodes };
     const ring = planClusterRing(shape, new Random(1));
     const key = "k";
+    // History events follow Jepsen: `f` is the operation, and "info" means an unknown outcome.
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
       return { index, time: index, process: 0, type, f: "put", key, value: "a:1", siblings };
     });
@@ -116,6 +118,7 @@ describe("the checker of response metadata", () => {
       requestSettings: shape.requestSettings,
       answeredBy: { ...pick(primaries, other), dcs: ["dc1"] },
     };
+    // In the response, `call` and the completion are the history indexes of its two events.
     return checkResponseMetadata(
       { answers: [response], history, rings: [ring] },
       shape,
@@ -253,6 +256,7 @@ describe("the last-write-wins checker", () => {
         ({ checker, violations }) => violations.map(() => checker),
       );
     expect(listFailedCheckers([...write, ...read(7), ...read(9)], true)).toEqual([]);
+    // The "regular" checker enforces regular-register semantics for reads.
     expect(listFailedCheckers([...write, ...read(6)], true)).toEqual(["regular"]);
     expect(listFailedCheckers([...write, ...read(6)], false)).toEqual([]);
     const early = createEvent("invoke", "get");
@@ -283,24 +287,37 @@ describe("the last-write-wins checker", () => {
 
   test("accepts an absent key after a delete only if tombstones are purged", () => {
     const absent = { ...createReplicaState(0), hash: 0 };
-    const lost = (history: HistoryEvent[], areTombstonesPurged: boolean, end = absent): number => {
+    const countLostWrites = (
+      history: HistoryEvent[],
+      areTombstonesPurged: boolean,
+      end = absent,
+    ): number => {
       const final = new Map([["k", [end]]]);
       const claims = { areReadsRegular: false, areTombstonesPurged };
       return checkLastWriteWins({ history, final }, claims)[0]!.violations.length;
     };
     const put = [createEvent("invoke", "put"), createEvent("ok", "put", 7)];
     const deletion = [createEvent("invoke", "delete"), createEvent("ok", "delete", 8)];
-    expect(lost([...put, ...deletion], true)).toBe(0);
-    expect(lost([...put, ...deletion], false)).toBe(1);
-    expect(lost([...put, ...deletion], true, createReplicaState(7))).toBe(1);
+    expect(countLostWrites([...put, ...deletion], true)).toBe(0);
+    expect(countLostWrites([...put, ...deletion], false)).toBe(1);
+    expect(countLostWrites([...put, ...deletion], true, createReplicaState(7))).toBe(1);
     expect(
-      lost([...deletion, createEvent("invoke", "put"), createEvent("ok", "put", 9)], true),
+      countLostWrites(
+        [...deletion, createEvent("invoke", "put"), createEvent("ok", "put", 9)],
+        true,
+      ),
     ).toBe(1);
     expect(
-      lost([...put, createEvent("invoke", "delete"), createEvent("info", "delete")], true),
+      countLostWrites(
+        [...put, createEvent("invoke", "delete"), createEvent("info", "delete")],
+        true,
+      ),
     ).toBe(0);
     expect(
-      lost([...put, createEvent("invoke", "delete"), createEvent("fail", "delete")], true),
+      countLostWrites(
+        [...put, createEvent("invoke", "delete"), createEvent("fail", "delete")],
+        true,
+      ),
     ).toBe(1);
   });
 });
@@ -317,6 +334,7 @@ test("differing replicas and unreadable keys are reported as not converged", () 
     ["same", [state("n1", 1), state("n2", 1)]],
     ["other", [state("n1", 1), state("n2", 2)]],
   ]);
+  // `unread` lists the keys that could not be read at level ALL at the end of the run.
   const listViolatingKeys = (unread: string[]) =>
     checkReplicaConvergence({ final, unread }).violations.map(({ key }) => key);
   expect(listViolatingKeys([])).toEqual(["other"]);

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { EventType, HistoryEvent } from "../../../../cluster/checking/history.ts";
 import { checkRequestLiveness } from "../../../../cluster/simulation/checkers/liveness.ts";
 
+/** Returns a Jepsen-style history event of a get. The type "info" means an unknown outcome. */
 function createEvent(index: number, atMs: number, process: number, type: EventType): HistoryEvent {
   const session = `s${process}`;
   return { index, time: atMs * 1e6, process, session, type, f: "get", key: "k", node: "n1" };

@@ -34,6 +34,7 @@ function findViolation(
   pages: readonly MultiKeyPage[],
 ): string | undefined {
   const operation: PlannedOperation = { session: 0, atMs: 0, f: "get", key: "k0", ...overrides };
+  // `call` is the zero-based history index of the invocation, so messages refer to line 7.
   const reads = [{ operation, call: 6, pages: [...pages] }];
   const { operations, violations } = checkMultiKeyReads(reads, KEYS);
   expect(operations).toBe(pages.length);
@@ -41,6 +42,7 @@ function findViolation(
 }
 
 describe("the checker of multi-key reads", () => {
+  // The other keys that a get reads in the same request.
   const alsoKeys = ["k3", "k1"];
 
   test("requires the requested keys, in the requested order", () => {

@@ -1,4 +1,6 @@
-// The autoscaler's checkers, on synthetic days of traffic.
+// The autoscaler's checkers, on synthetic days of traffic: "demand" checks that the ring's size
+// follows the load, "flapping" that no change is reversed too soon, and "bounds" that the size
+// stays between `min` and `max`.
 
 import { describe, expect, test } from "vitest";
 import { createAutoscale } from "../../../../cluster/ownership/autoscale-settings.ts";
@@ -43,6 +45,7 @@ function listFailedCheckers(
   sizes: readonly (readonly [number, number])[],
   needed: (atMs: number) => number,
 ) {
+  // A plan is a state of the ring as the nodes observed it: transferring data, or stable.
   const plans: ObservedPlan[] = sizes.flatMap(([atMs, nodes], epoch) => [
     ...(atMs === 0 ? [] : [{ atMs, epoch, step: "transfer" as const, ring: getRing(nodes) }]),
     { atMs, epoch, step: "stable" as const, ring: getRing(nodes) },

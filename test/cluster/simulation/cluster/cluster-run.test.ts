@@ -11,6 +11,9 @@ import { defaultScenario } from "../../../../cluster/simulation/scenarios/defaul
 import { Random } from "../../../../workloads/random.ts";
 import { runScenario } from "../run-scenario.ts";
 
+// A simulated run has a fault phase (`chaosMs`), a time to settle, and then an audit, which reads
+// every key and compares the replicas. The `shape` of a plan is the configuration of its cluster.
+
 const IDLE_MS = 5000;
 
 const PLAN: ClusterPlan = {
@@ -48,6 +51,7 @@ async function runWithRebuild(rebuildMs: number) {
       ringNodes: placeInOneDc(ids),
       keyspace: createKeyspace({ name: "data", replicas: { dc1: 3 } }),
       requestSettings: { read: { count: 3 }, write: { count: 3 }, mode: NO_REPAIR_READ_MODE },
+      // A rebuild first waits for the writes in flight, which take up to `longestWriteMs`.
       antiEntropy: { intervalMs: 1e6, longestWriteMs: rebuildMs },
     },
   };

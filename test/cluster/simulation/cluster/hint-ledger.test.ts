@@ -6,6 +6,9 @@ import {
 } from "../../../../cluster/simulation/cluster/hint-ledger.ts";
 import { createPolicy } from "../../../../cluster/versioning/policy.ts";
 
+// A hint ledger records the events of one node's hints for the checker: `begin(isNewDisk)` when the
+// node starts, `found` for each hint that it loads, `loaded` when it has loaded all, `kept` when it
+// stores a hint, and `removed` when it deletes one.
 describe("the hint ledger", () => {
   const hint = { target: "n2", keyspace: "data", key: Buffer.from("k") };
   const listViolations = (ledger: HintLedger): string[] =>
@@ -65,11 +68,11 @@ describe("the hint ledger", () => {
       wasNeverFull: () => true,
       findOwners: () => ["n1", "n2", "n3"],
     };
-    return { policy, held, set, facts: context };
+    return { policy, held, set, context };
   }
 
   test("requires the target to have the write once its hint is removed", async () => {
-    const { policy, held, set, facts: context } = createFixture();
+    const { policy, held, set, context } = createFixture();
     const ledger = new HintLedger(
       "n1",
       async (node) => held.get(node),
@@ -99,7 +102,7 @@ describe("the hint ledger", () => {
   });
 
   test("requires the other owners to have the write of an expired hint", async () => {
-    const { policy, held, set, facts: context } = createFixture();
+    const { policy, held, set, context } = createFixture();
     const ledger = new HintLedger(
       "n1",
       async (node) => held.get(node),

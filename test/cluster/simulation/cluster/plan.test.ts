@@ -21,11 +21,12 @@ function countMaxWritesDuringFault({ faults, operations }: ClusterPlan): number 
 }
 
 test.each([deletes, hintsScenario])(
-  "$name: no key gets more writes during a fault than it remembers request IDs for",
+  "$name: writes to one key during a fault never outnumber its remembered request IDs",
   (scenario) => {
     for (const seed of upTo(8)) {
       for (const minutes of [1, 3]) {
         const plan = drawPlan(scenario, new Random(seed), minutes) as ClusterPlan;
+        // The number of request IDs that a key remembers per actor, to recognise retries.
         const { requestMemory } = plan.shape.keyspace;
         expect(countMaxWritesDuringFault(plan), `seed ${seed}`).toBeLessThanOrEqual(requestMemory);
       }

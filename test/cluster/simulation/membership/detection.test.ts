@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { measureDetection } from "../../../../cluster/simulation/membership/detection.ts";
 import { Random } from "../../../../workloads/random.ts";
 
+/** No packet loss, and no member is stopped. Times are measured in protocol periods. */
 const QUIET = { members: 16, lossPercent: 0, periods: 20, stops: 0 };
 
 test("a stopped member is pinged after 1.55 periods, and then suspected", async () => {

@@ -8,8 +8,11 @@ test("replicas converge within the time bound, and then transfer nothing more", 
   const seeds = upTo(isNightly ? 100 : 2);
   const { violations, measures, marks } = await runScenario(antiEntropy, { seeds, minutes: 0.25 });
   expect(violations).toEqual([]);
+  // `after.keys` counts the keys transferred after convergence, and `lackingCopies` the (key,
+  // replica) pairs that were missing versions when the last node returned.
   expect(measures.counts).toMatchObject({ runs: seeds.length, after: { keys: 0 } });
   expect(measures.counts?.lackingCopies).toBeGreaterThan(0);
+  // This coverage mark counts the anti-entropy exchanges that repaired a difference.
   expect(marks["a comparison repaired replicas"]).toBeGreaterThan(0);
 });
 

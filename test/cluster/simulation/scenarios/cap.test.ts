@@ -4,23 +4,30 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.2;
 
+/** The metrics of the strict (`cp`) or the sloppy (`ap`) run. */
 interface RunMetrics {
+  /** The requests sent (`asked`) and successful (`answered`) on each side of the partition. */
   readonly minority: { readonly asked: number; readonly answered: number };
   readonly majority: { readonly asked: number; readonly availability: number };
   readonly reads: number;
   readonly staleReads: number;
   readonly keysWithSiblings: number;
+  /** The keys that still have siblings after a client has reconciled them. */
   readonly keysWithSiblingsAfter: number;
+  /** The keys whose replicas differ at the end. */
   readonly keysUnequal: number;
 }
 
 /**
  * Each bug, the checker that catches it, and the first seed that exposes it. Only the first bug is
- * tested outside the nightly run.
+ * tested outside the nightly run. The "regular" checker enforces regular-register semantics.
  */
 const BUGS = [
+  // A digest response is treated as if it contained the versions.
   ["digest-as-data", "regular", 1],
+  // A write does not replace the versions that its client had read.
   ["context-ignored", "reconciliation", 1],
+  // A read returns the response of a single replica.
   ["read-first-answer", "regular", 5],
 ].slice(0, isNightly ? 3 : 1) as [string, string, number][];
 
@@ -65,6 +72,7 @@ describe("the CAP scenario (one network partition)", () => {
       runScenario(cap, {
         seeds,
         minutes: 0.01,
+        // Run only the faults and operations with these indexes in the seed's plan.
         kept: { faults: [0, 1], operations: Array.from({ length: 60 }, (_, i) => i) },
         onSeed: (_seed, { digest, history }) => {
           digests.push(digest);
@@ -83,7 +91,7 @@ describe("the CAP scenario (one network partition)", () => {
     expect(digests[2]).not.toBe(digests[0]);
   });
 
-  test("a subset of the plan is not held to claims that need the full plan", async () => {
+  test("a partial run skips the checks that need all faults and operations", async () => {
     const kept = { faults: [], operations: [0, 1] };
     const { violations } = await runScenario(cap, { seeds: [1], minutes: MINUTES, kept });
     expect(violations).toEqual([]);

@@ -6,6 +6,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const MINUTES = 0.1;
 
+/** One consistency level before, during and after the outage. `asked` counts the requests sent. */
 interface LevelMetrics {
   readonly before: { readonly availability: number };
   readonly during: { readonly asked: number; readonly availability: number };
@@ -25,6 +26,8 @@ test("only levels that need the lost data centre fail, and it catches up later",
   const seeds = upTo(isNightly ? 200 : 1);
   const { violations, measures } = await runScenario(dcOutage, { seeds, minutes: MINUTES });
   expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
+  // The outage ends either `within` the hint window or `beyond` it. The metrics are grouped by the
+  // number of data centres, such as "centres3".
   const metrics = dcOutage.computeMetrics!(measures.counts!) as unknown as Record<
     "within" | "beyond",
     Record<string, OutageMetrics>
@@ -54,8 +57,11 @@ test("only levels that need the lost data centre fail, and it catches up later",
  * tested outside the nightly run.
  */
 const BUGS = [
+  // A rejected write is stored anyway, so a read returns a value that must not exist.
   ["refused-is-written", "siblings", 1],
+  // EACH_QUORUM counts nodes of any data centre. "levels" checks the availability of each level.
   ["each-quorum-by-sum", "levels", 2],
+  // Anti-entropy does not start when a node returns, so the node takes too long to catch up.
   ["return-unnoticed", "catch-up", 1],
 ].slice(0, isNightly ? 3 : 1) as [string, string, number][];
 

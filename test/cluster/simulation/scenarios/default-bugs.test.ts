@@ -8,36 +8,45 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SEEDS_MAX = 500;
 
-/** For each bug, a checker that catches it. */
+/**
+ * For each bug, a checker that catches it. The checkers:
+ *  - "answers": a response names enough replicas for its consistency level.
+ *  - "convergence": the replicas of each key are equal at the end.
+ *  - "hints": hints survive a crash, and are deleted only after delivery.
+ *  - "lost-writes": no acknowledged write is lost.
+ *  - "many": multi-key reads and scans return the right keys in the right order.
+ *  - "regular": reads have regular-register semantics.
+ *  - "siblings": no read returns a duplicate, overwritten or never-written value.
+ */
 const CHECKER_BY_BUG: Readonly<Record<string, string>> = {
-  "ack-after-one": "answers",
+  "ack-after-one": "answers", // A write is acknowledged by one replica only.
   "ack-before-durable": "lost-writes",
-  "always-not-done": "siblings",
-  "context-ignored": "siblings",
-  "digest-as-data": "regular",
-  "each-quorum-by-sum": "answers",
-  "failure-is-done": "regular",
-  "fresh-request-id": "siblings",
+  "always-not-done": "siblings", // Every failed write is reported as not applied.
+  "context-ignored": "siblings", // A write does not replace the versions it had read.
+  "digest-as-data": "regular", // A digest is treated as if it contained the versions.
+  "each-quorum-by-sum": "answers", // EACH_QUORUM counts nodes of any data centre.
+  "failure-is-done": "regular", // A replica acknowledges a write that it failed to store.
+  "fresh-request-id": "siblings", // A retry gets a new request ID.
   "hint-removed-early": "hints",
-  "hints-count": "answers",
-  "hints-forgotten": "hints",
-  "local-anywhere": "answers",
-  "merge-overwrites": "lost-writes",
-  "mint-twice": "siblings",
-  "no-epochs": "lost-writes",
+  "hints-count": "answers", // A hint counts as its target's acknowledgement.
+  "hints-forgotten": "hints", // A restarted node does not load its hints.
+  "local-anywhere": "answers", // LOCAL levels count nodes of any data centre.
+  "merge-overwrites": "lost-writes", // Received versions replace the stored ones.
+  "mint-twice": "siblings", // A duplicated message becomes two writes.
+  "no-epochs": "lost-writes", // A replica that lost its data reuses version counters.
   "no-hints": "lost-writes",
-  "pending-not-added": "answers",
-  "read-first-answer": "regular",
-  "read-one-less": "answers",
+  "pending-not-added": "answers", // A pending replica counts without raising the quorum.
+  "read-first-answer": "regular", // A read returns the response of a single replica.
+  "read-one-less": "answers", // A read waits for one replica too few.
   "repair-not-blocking": "convergence",
-  "scan-beyond-parts": "regular",
-  "scan-first-set": "regular",
-  "scan-part-short": "regular",
+  "scan-beyond-parts": "regular", // A page extends beyond the range that a node returned.
+  "scan-first-set": "regular", // A scan returns the versions of one replica per key.
+  "scan-part-short": "regular", // A scan request to a node covers one vnode too few.
   "scan-repeats-a-key": "many",
   "scan-skips-a-key": "regular",
-  "stand-ins-in-strict": "answers",
-  "tombstones-dropped": "convergence",
-  "wall-clock": "answers",
+  "stand-ins-in-strict": "answers", // Fallback nodes count under strict quorums.
+  "tombstones-dropped": "convergence", // A replica ignores replicated deletes.
+  "wall-clock": "answers", // Last-write-wins uses only the wall clock.
 };
 
 /** Bugs that are caught within the first few short seeds. */

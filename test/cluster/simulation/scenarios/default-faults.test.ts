@@ -81,7 +81,7 @@ test("a full disk rejects writes that do not fit, until the fault ends", async (
   expect(world.counts.byKind()).toEqual({ "full-disk": 1 });
 });
 
-test("noise datagrams are delivered, and counted only if the node is listening", async () => {
+test("datagrams of garbage are delivered, and counted only if the node is listening", async () => {
   let received = 0;
   const world = new World({
     random: new Random(1),

@@ -20,8 +20,10 @@ function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
 }
 
 /**
- * Probe marks that no scenario reaches: a simulated node starts instantly, and its disk always has
- * space for a few hints.
+ * A probe mark is a coverage label that counts how often a simulation reaches a code path. No
+ * scenario reaches these two (a request that arrives during startup, and a failure to restore hints
+ * to a new engine): a simulated node starts instantly, and its disk always has space for a few
+ * hints.
  */
 const UNREACHED_MARKS = [
   "a client came before the node was open",
@@ -41,6 +43,9 @@ describe("the default scenario", () => {
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
     expect(operations / virtualHours / 3600).toBeGreaterThan(20);
+    // The checkers that ran. "answers" checks the replicas that a response names, "many" multi-key
+    // reads, "processes" unexpected errors, "regular" regular-register semantics, and "sessions"
+    // session guarantees.
     expect(Object.keys(checked).sort()).toEqual([
       ...["answers", "convergence", "hints", "liveness", "lost-writes", "many", "processes"],
       ...["regular", "sessions", "siblings"],
@@ -112,6 +117,8 @@ describe("the default scenario", () => {
   if (!isNightly) return;
 
   test("shrinks a failing plan to a smaller one that fails the same checker", async () => {
+    // With this bug, a read waits for one replica too few. `kept` is the subset of the plan's
+    // faults and operations that still fails.
     const planted = { seeds: [1], planted: "read-one-less" };
     const { violations } = await run({ ...planted, shrinkAttemptsMax: 6 });
     const { plan, kept, checker } = violations.find(

@@ -10,15 +10,18 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SHORT_MINUTES = 0.1;
 
-/** For each bug, a seed in which it loses acknowledged writes within a 15-second run. */
+/**
+ * For each bug, a seed in which it loses acknowledged writes within a 15-second run. To reap is to
+ * purge tombstones.
+ */
 const SEED_BY_BUG: Readonly<Record<string, number>> = {
-  "give-back-unasked": 23,
-  "old-members-keep-all": 29,
-  "reap-after-time": 4,
-  "reap-asks-replicas-alone": 12,
-  "reap-asks-who-is-up": 4,
-  "reap-at-once": 2,
-  "reap-whatever-is-there": 1,
+  "give-back-unasked": 23, // A node drops versions without checking that their owners have them.
+  "old-members-keep-all": 29, // A node that rejoins the ring keeps its old data.
+  "reap-after-time": 4, // Tombstones are purged after a fixed time.
+  "reap-asks-replicas-alone": 12, // The reaper does not query fallback nodes.
+  "reap-asks-who-is-up": 4, // The reaper does not wait for nodes that are down.
+  "reap-at-once": 2, // The reaper does not wait for messages in flight.
+  "reap-whatever-is-there": 1, // The reaper also purges writes that followed the delete.
 };
 
 test("no deleted key is resurrected, and no tombstone remains after an idle period", async () => {
@@ -27,6 +30,7 @@ test("no deleted key is resurrected, and no tombstone remains after an idle peri
     : { seeds: [7], minutes: SHORT_MINUTES };
   const { violations, measures } = await runScenario(deletes, options);
   expect(violations).toEqual([]);
+  // `keysForgotten` counts the keys whose tombstones were purged.
   expect(measures.counts?.keysForgotten).toBeGreaterThan(0);
 });
 

@@ -6,6 +6,7 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 /** Each bug, with the first seed that exposes it. */
 test.each([
+  // A node takes over a partition without fetching its keys.
   ["transfer-from-none", 1],
   ["ack-before-durable", 6],
 ])("the planted bug %s is caught", async (planted, seed) => {
@@ -23,6 +24,8 @@ test("no guarantee is violated while the ring changes and disks are lost", async
   });
   expect(violations).toEqual([]);
   expect(faultsByKind["membership-change"]).toBe(2 * seeds.length);
+  // `used` has the highest value that any seed reached for each fault limit.
   expect(used.membershipChanges).toBe(2);
+  // Every code path that the scenario lists as a coverage mark was reached.
   for (const mark of everything.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
 });

@@ -14,6 +14,9 @@ const CLUSTER = { members: 100, deaths: 10, detector: "swim", planted: undefined
 
 describe("a cluster of 100 members", () => {
   test("with SWIM detects joins, metadata changes and deaths within the bounds", async () => {
+    // The run continues for `afterMs` after the last crash. `joinMs` and `metaMs` are the times
+    // until all members have seen a join and a metadata change. Idle traffic is per member per
+    // second.
     const result = await measureGossip({ ...CLUSTER, random: new Random(5), afterMs: 30_000 });
     expect(result.joinMs).toBeLessThan(2000);
     expect(result.metaMs).toBeLessThan(2000);
@@ -36,6 +39,7 @@ describe("a cluster of 100 members", () => {
 
   test("that all start at once discover each other quickly", async () => {
     const result = await measureColdStart({ ...CLUSTER, random: new Random(5) });
+    // The times until the member lists are 99 % complete (`mostMs`), and fully complete (`allMs`).
     expect(result.mostMs).toBeLessThan(10_000);
     expect(result.allMs).toBeLessThan(90_000);
   });
@@ -50,7 +54,7 @@ describe("a cluster of 100 members", () => {
 
 if (isNightly) {
   describe("the scenario gossip-1000", () => {
-    test("violates none of its claims", async () => {
+    test("passes all of its checks", async () => {
       const { violations, measures } = await runScenario(gossip1000, { seeds: [1, 2], minutes: 1 });
       expect(violations.map(({ message }) => message)).toEqual([]);
       console.info(JSON.stringify(gossip1000.computeMetrics!(measures.counts!), null, 2));

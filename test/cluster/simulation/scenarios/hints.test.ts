@@ -9,13 +9,21 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 /**
  * For each bug, the first short seed that exposes it, and a checker that catches it in that seed.
+ * The checkers:
+ *  - "hints": hints survive a crash, and are deleted only after delivery.
+ *  - "copies": each write is on as many replicas as acknowledged it.
+ *  - "hint-bounds": the limits and the expiry time of hints are honoured.
  */
 const KNOWN_SEEDS: Readonly<Record<string, readonly [seed: number, checker: string]>> = {
+  // A fallback node deletes its copy of a key although a newer write has arrived.
   "copy-given-up-early": [1, "hints"],
+  // A hint expires without its versions being sent to the key's other replicas.
   "hint-expired-alone": [30, "copies"],
+  // A node that cannot store a hint acknowledges it anyway.
   "hint-refusal-is-done": [50, "copies"],
   "hint-removed-early": [1, "hints"],
   "hints-expire-early": [17, "hint-bounds"],
+  // A restarted node does not load its hints.
   "hints-forgotten": [1, "hints"],
   "hints-unbounded": [10, "hint-bounds"],
   "no-hints": [1, "copies"],
@@ -33,10 +41,12 @@ test("every stored hint is delivered, expired or superseded, and no write is los
   expect(stored).toBe(delivered! + expired! + superseded! + pending!);
   expect(pending).toBe(0);
   if (!isNightly) return;
+  // Every code path that the scenario lists as a coverage mark was reached.
   for (const mark of hintsScenario.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
 });
 
-test("messages sent during the faults arrive before the audit, even from slow nodes", () => {
+test("messages sent during the faults arrive before the final reads, even if slow", () => {
+  // The audit, which reads all keys, starts 8 s after the one minute of faults.
   const auditMs = 60_000 + 8000;
   let slow = 0;
   for (const seed of upTo(60)) {

@@ -9,6 +9,7 @@ test("every key stays linearizable, and every ring change finishes", async () =>
   const options = { seeds, minutes: isNightly ? 0.5 : 0.2 };
   const { violations, measures, marks } = await runScenario(linearizableScale, options);
   expect(violations).toEqual([]);
+  // Coverage marks count how often a code path was reached; this one counts completed ring changes.
   expect(marks["a change of the ring came to its end"]).toBe(2 * seeds.length);
   for (const mark of linearizableScale.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
   const results = measures.counts!.linearizable as Record<string, number>;
@@ -18,9 +19,13 @@ test("every key stays linearizable, and every ring change finishes", async () =>
 // Each bug, with the first seed known to expose it. Outside the nightly run, the search starts
 // there.
 const BUGS = [
+  // The new voters decide alone before the existing keys were copied to them.
   ["consensus-unread-keys", 1],
+  // Former voters keep voting according to the old ring.
   ["former-voters-vote", 6],
+  // During a ring change, a majority of only the old or only the new voters is accepted.
   ["consensus-one-majority", 1],
+  // The new voters decide without the old ones from the first step of a ring change.
   ["consensus-next-alone", 1],
 ] as const;
 

@@ -14,18 +14,18 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
  * are tested, starting at that seed.
  */
 const BUGS = [
-  ["consensus-amnesia-votes", 13],
-  ["consensus-retry-twice", 1],
-  ["consensus-stale-get", 1],
-  ["consensus-does-doubtful", 1],
-  ["consensus-early-answer", 1],
-  ["consensus-minority", 1],
-  ["consensus-no-promise", 1],
+  ["consensus-amnesia-votes", 13], // A voter that lost its disk votes again immediately.
+  ["consensus-retry-twice", 1], // A retry is applied again.
+  ["consensus-stale-get", 1], // A get reads from only a minority of the voters.
+  ["consensus-does-doubtful", 1], // An operation with an unknown outcome is applied again.
+  ["consensus-early-answer", 1], // A voter responds before its vote is on disk.
+  ["consensus-minority", 1], // One vote fewer than a majority is accepted.
+  ["consensus-no-promise", 1], // A voter forgets its promises.
 ] as const;
 
 /**
- * Seeds in which registers deliberately evict clients, so that availability during the partition is
- * not checked.
+ * Seeds in which registers deliberately evict clients from their table for deduplicating retries,
+ * so that availability during the partition is not checked.
  */
 const EVICTING_SEEDS: ReadonlySet<number> = new Set([2]);
 
@@ -58,6 +58,7 @@ describe("the scenario of a linearizable keyspace", () => {
       retried,
     } = metrics as unknown as {
       linearizable: Record<string, number>;
+      /** By operation type: the number of requests sent, and the fraction that succeeded. */
       asked: Record<string, { asked: number; availability: number }>;
       retried: number;
     };

@@ -7,6 +7,9 @@ import type {
 import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
+// Replicas lose their disks, and with them their version vector counters. Actor epochs prevent the
+// reuse of a counter: after a loss, a replica writes as a new actor.
+
 function run(options: Partial<SimulationOptions>): Promise<SimulationResult> {
   return runScenario(lostActorState, { seeds: [1], minutes: 0.2, ...options });
 }
@@ -19,15 +22,17 @@ describe("the scenario of lost actor state", () => {
     });
     expect(violations.map(({ seed, message }) => `seed ${seed}: ${message}`)).toEqual([]);
     expect(faultsByKind["disk-loss"]).toBeGreaterThanOrEqual(isNightly ? 1250 : 30);
+    // `used` has the highest value that any seed reached for each fault limit.
     expect(used).toEqual({ diskLosses: 3, diskLossesBetweenRepairs: 1, membershipChanges: 0 });
     expect(checked.sessions).toBeGreaterThan(1000);
     expect(measures.lostUpdates).toBe(0);
     expect(checked["lost-writes"]).toBeGreaterThan(isNightly ? 31_000 : 750);
+    // Coverage marks name the code paths that were reached; "buggify" marks are forced rare events.
     expect(Object.keys(marks)).toEqual(
       expect.arrayContaining([
-        "a comparison repaired replicas",
-        "a key took an epoch",
-        "a retry met its own write",
+        "a comparison repaired replicas", // An anti-entropy exchange repaired a difference.
+        "a key took an epoch", // A write started a new actor epoch in a version vector.
+        "a retry met its own write", // A retried write was already stored.
         "buggify a store is compacted",
         "buggify an epoch ends early",
         "hashlog merge",
@@ -46,10 +51,11 @@ describe("the scenario of lost actor state", () => {
   });
 
   test.each([
-    ["empty-read", "regular"],
-    ["fresh-request-id", "siblings"],
-    ["r-one", "regular"],
-    ["w-one", "lost-writes"],
+    // The "regular" checker enforces regular-register semantics, and "siblings" finds duplicates.
+    ["empty-read", "regular"], // A read returns nothing.
+    ["fresh-request-id", "siblings"], // A retry gets a new request ID.
+    ["r-one", "regular"], // A read queries only one replica.
+    ["w-one", "lost-writes"], // A write is acknowledged by one replica only.
   ])("catches the planted bug %s with the %s checker in every seed", async (planted, checker) => {
     const all = upTo(isNightly ? 4 : 2);
     const { violations } = await run({ seeds: all, planted });
@@ -81,8 +87,9 @@ describe("the scenario of lost actor state", () => {
     expect(await countDuplicateSiblings("fresh-request-id")).toBeGreaterThan(0);
   });
 
-  test("exposes the bug with just one lost disk and three scripted writes", async () => {
+  test("without epochs, one lost disk and three scripted writes lose a write", async () => {
     const plan = lostActorState.draw(new Random(1).split("plan"), 12_000);
+    // Keep only the scripted writes of the key "forgotten", and the faults at their time.
     const scripted = plan.operations.flatMap(({ key }, i) => (key === "forgotten" ? [i] : []));
     const isScripted = ({ atMs }: { atMs: number }) => atMs >= 3900 && atMs < 5000;
     const faults = plan.faults.flatMap((fault, i) => (isScripted(fault) ? [i] : []));

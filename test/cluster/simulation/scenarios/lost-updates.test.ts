@@ -9,9 +9,9 @@ function run(options: Partial<SimulationOptions>) {
 
 /** Each bug, and the checker that catches it. Only the first is tested outside the nightly run. */
 const BUGS = [
-  ["merge-overwrites", "lost-updates"],
-  ["context-ignored", "siblings"],
-  ["fresh-request-id", "siblings"],
+  ["merge-overwrites", "lost-updates"], // Received versions replace the stored ones.
+  ["context-ignored", "siblings"], // A write does not replace the versions it had read.
+  ["fresh-request-id", "siblings"], // A retry gets a new request ID.
 ].slice(0, isNightly ? 3 : 1) as [string, string][];
 
 describe("the scenario of lost updates", () => {
@@ -29,7 +29,8 @@ describe("the scenario of lost updates", () => {
     expect(lww!.lostUpdateFraction).toBe(lww!.lostUpdates! / lww!.acknowledgedWrites!);
   });
 
-  test("does not expect lost updates from a subset of the plan", async () => {
+  test("does not require lost updates when only some of the operations run", async () => {
+    // `kept` has the indexes of the planned faults and operations to run.
     const { violations } = await run({ kept: { faults: [], operations: [0, 1] } });
     expect(violations).toEqual([]);
   });

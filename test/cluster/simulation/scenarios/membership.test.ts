@@ -10,19 +10,27 @@ import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 const SEEDS_MAX = 200;
 
-/** For each bug, the checker that catches it. */
+/**
+ * For each bug, the checker that catches it. The checkers:
+ *  - "accuracy": a live member is not considered dead for long.
+ *  - "convergence": all members list all others, with their latest metadata.
+ *  - "detection": all members declare a dead member dead in time.
+ *  - "incarnations": no incarnation number decreases.
+ *  - "stalls": a process does not suspect others right after it has stalled.
+ *  - "strangers": no member lists a member of another cluster.
+ */
 const CHECKER_BY_BUG: Readonly<Record<string, string>> = {
-  "dead-forgotten": "accuracy",
-  "dead-wins": "incarnations",
-  "foreign-taken": "strangers",
-  "incarnation-anew": "incarnations",
-  "left-as-dead": "convergence",
-  "meta-unraised": "convergence",
+  "dead-forgotten": "accuracy", // Dead members are never probed again.
+  "dead-wins": "incarnations", // A death report with an old incarnation is accepted.
+  "foreign-taken": "strangers", // Messages from another cluster are accepted.
+  "incarnation-anew": "incarnations", // A restarted process starts at incarnation 1.
+  "left-as-dead": "convergence", // A member that left is treated as dead.
+  "meta-unraised": "convergence", // Metadata changes without a new incarnation.
   "no-refutation": "accuracy",
-  "push-pull-kills": "accuracy",
-  "stale-ignored": "convergence",
-  "stall-uncounted": "stalls",
-  "suspicion-stays": "detection",
+  "push-pull-kills": "accuracy", // Push-pull marks a member dead instead of suspect.
+  "stale-ignored": "convergence", // An outdated incarnation is not corrected.
+  "stall-uncounted": "stalls", // A process does not detect its own stalls.
+  "suspicion-stays": "detection", // A suspicion never times out.
 };
 
 /** Bugs that are caught within the first few seeds. */
@@ -54,6 +62,7 @@ describe("the membership scenario", () => {
     }
     expect(checked.stalls).toBe(4 * seeds.length);
     expect(checked.strangers).toBeGreaterThan(0);
+    // Coverage marks count how often each labelled code path was reached.
     for (const [mark, times] of Object.entries(marks)) {
       const isRare = mark === "membership gave a suspect more time after a stall";
       if (isNightly || !isRare) expect(times, mark).toBeGreaterThan(0);
@@ -74,7 +83,7 @@ describe("the membership scenario", () => {
     if (isNightly) console.info(metrics);
   });
 
-  test("draws all cluster sizes, seed counts, detectors and kinds of foreign node", () => {
+  test("covers all sizes, numbers of seed nodes, detectors and kinds of foreign node", () => {
     const shapes = upTo(200).map((seed) => {
       return (drawPlan(membershipScenario, new Random(seed), 1) as MemberPlan).shape;
     });

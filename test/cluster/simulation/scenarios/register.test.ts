@@ -25,12 +25,13 @@ describe("the register scenario", () => {
       ].sort(),
     );
     expect(checked.linearizability).toBeGreaterThan(300 * seeds.length);
+    // Coverage marks name the code paths that were reached; "buggify" marks are forced rare events.
     expect(Object.keys(marks)).toEqual(
       expect.arrayContaining([
         "buggify a store is compacted",
-        "buggify consensus asks again early",
-        "consensus met its own request",
-        "consensus read finished a write",
+        "buggify consensus asks again early", // A request to the voters was resent early.
+        "consensus met its own request", // An earlier attempt was already decided.
+        "consensus read finished a write", // A read completed an unfinished write.
         "hashlog merge",
         "lsm compaction",
         "lsm flush",
@@ -42,6 +43,7 @@ describe("the register scenario", () => {
   test.each(registerScenario.bugs)("catches the bug $name: $description", async ({ name }) => {
     // These seeds pass without the bug. Outside the nightly run, start at a seed known to expose
     // it.
+    // With "blind-store", a replica replaces a newer value with an older one.
     const first = !isNightly && name === "blind-store" ? 12 : 1;
     let isCaught = false;
     await run({
@@ -49,6 +51,7 @@ describe("the register scenario", () => {
       minutes: isNightly ? 0.5 : 0.3,
       planted: name,
       onSeed: (_seed, { verdicts }) => {
+        // With "silent-read", the response to a completed read is never sent.
         const checker = name === "silent-read" ? "liveness" : "linearizability";
         isCaught = verdicts.some(
           (verdict) => verdict.checker === checker && verdict.violations.length > 0,
@@ -60,6 +63,7 @@ describe("the register scenario", () => {
   });
 
   test.runIf(isNightly)("nightly: shrinks a failing plan, keeping the failure", async () => {
+    // With this bug, half of the replicas count as a majority.
     const options = { seeds: [1], planted: "small-quorum" };
     let attempts = 0;
     const { violations } = await run({
@@ -68,6 +72,7 @@ describe("the register scenario", () => {
       onAttempt: () => attempts++,
     });
     expect(attempts).toBeGreaterThan(10);
+    // `kept` is the subset of the plan's faults and operations that still fails.
     const { plan, kept, checker } = violations[0]!;
     const smaller: SeedPlan = selectPlanSubset(plan, kept!);
     expect(smaller.faults.length).toBeLessThan(plan.faults.length / 4);

@@ -19,7 +19,9 @@ describe.each([
     const { violations, measures, marks } = await runScenario(scenario, options);
     expect(violations).toEqual([]);
     expect(measures.counts?.changes).toBeGreaterThan(0);
+    // `keysTaken` counts the keys that were transferred to new owners.
     expect(measures.counts?.keysTaken).toBeGreaterThan(0);
+    // Every code path that the scenario lists as a coverage mark was reached.
     for (const mark of scenario.marks!) expect(marks[mark], mark).toBeGreaterThan(0);
   });
 });
@@ -42,11 +44,15 @@ test("with lww, no clock jumps far enough for replicas to reject its writes", ()
   expect(jumps).toBeGreaterThan(0);
 });
 
-// Each bug, its checker, and the first seed known to expose it. Outside the nightly run, the
-// `everything` scenario covers some of these bugs.
+// Each bug, its checker, and the first seed known to expose it. The "regular" checker enforces
+// regular-register semantics, and "changes" requires every ring change to finish. Outside the
+// nightly run, the `everything` scenario covers some of these bugs.
 const BUGS = [
+  // A step of a ring change ends before all members have learnt of it.
   ["step-before-all-know", "regular", 3],
+  // A transfer does not wait for a replica that is down.
   ["transfer-without-the-dead", "regular", 3],
+  // A node takes over a partition without fetching its keys.
   ["transfer-from-none", "regular", 2],
   ["transfer-not-resumed", "changes", 1],
 ] as const;

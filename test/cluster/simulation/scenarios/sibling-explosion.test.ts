@@ -27,6 +27,8 @@ describe("the scenario of sibling explosion", () => {
       },
     });
     expect(violations).toEqual([]);
+    // Each put adds one number to a set. `numbers` counts the distinct numbers that remain at the
+    // end.
     const metrics = siblingExplosion.computeMetrics!(measures.counts!);
     expect(metrics).toMatchObject({
       dvv: { puts: 99, siblings: 2, numbers: 99 },

@@ -17,6 +17,8 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
         : { seeds: [11], minutes: 0.15 };
       const { violations, measures } = await runScenario(scenario, options);
       expect(violations).toEqual([]);
+      // Rebuilds copy keys from other replicas (`keysTaken`) or from the corrupt store
+      // (`keysSalvaged`).
       const { losses, rebuilds, keysTaken, keysSalvaged } = measures.counts!;
       expect(losses).toBeGreaterThan(0);
       expect(rebuilds).toBeGreaterThan(0);
@@ -26,13 +28,21 @@ describe.each(isNightly ? [diskLoss, corruptionScenario] : [corruptionScenario])
   },
 );
 
-/** Each bug, with the first seed that exposes it. */
+/**
+ * Each bug, with the first seed that exposes it. `by` is the checker that catches it; the default,
+ * "regular", enforces regular-register semantics.
+ */
 const BUGS = [
+  // A rebuild ends after copying from a single replica.
   { scenario: diskLoss, planted: "rebuilt-from-one", seed: 3 },
   { scenario: diskLoss, planted: "serves-while-rebuilding", seed: 3 },
+  // A replica that lost its data keeps its actor id, and reuses counter values.
   { scenario: diskLoss, planted: "no-epochs", seed: 3 },
+  // A corrupt record is treated as absent.
   { scenario: corruptionScenario, planted: "damage-is-nothing", seed: 1 },
+  // A node that quarantined its corrupt store serves reads from the new, empty store.
   { scenario: corruptionScenario, planted: "empty-store-is-whole", seed: 18 },
+  // Intact keys are not salvaged from a corrupt store.
   { scenario: corruptionScenario, planted: "sound-keys-given-up", seed: 27, by: "lost-writes" },
 ];
 

@@ -81,6 +81,7 @@ describe("fault injection", () => {
     ];
     const boot = () => ({ start: async () => {} });
     const world = new World({ random: new Random(1), nodes: NODES, faults, boot });
+    // "plain" declares that the handler leaves no pending promises.
     world.network.attach("client1", () => true, "plain");
     const seen: number[] = [];
     for (const atMs of [50, 150, 250]) {

@@ -37,6 +37,7 @@ async function sendAll(
   network.addSlowness("b", slowness - 1);
   for (let i = 0; i < DATAGRAMS; i++) {
     const datagram = new Uint8Array([i % 256, i >>> 8]);
+    // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
     scheduler.schedule(1000 * i, () => network.send("a", "b", datagram), "plain");
   }
   await scheduler.run(10_000_000);

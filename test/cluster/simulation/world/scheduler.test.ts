@@ -17,6 +17,7 @@ describe("the virtual-time scheduler", () => {
           const scheduler = createScheduler(seed);
           const seen: number[] = [];
           for (const delay of delays) {
+            // A "plain" event leaves no pending promises, so the scheduler need not wait for any.
             scheduler.schedule(delay, () => seen.push(scheduler.nowUs), "plain");
           }
           await scheduler.run(2000);
@@ -84,6 +85,7 @@ describe("the virtual-time scheduler", () => {
   });
 
   test("rejects an event that is scheduled in the past", () => {
+    // Invariant I1 of scheduler.ts: time never runs backwards.
     expect(() => createScheduler(1).schedule(-1, () => {})).toThrow("I1");
   });
 });

@@ -4,6 +4,7 @@ import { World } from "../../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../../workloads/random.ts";
 
 const NODES = ["hashlog", "lsm", "memory"].map((engine) => ({ id: engine, engine }));
+/** A mark counts how often a code path was reached. This one is a compaction forced at random. */
 const FORCED_COMPACTION_MARK = "buggify a store is compacted";
 
 /**

@@ -8,6 +8,7 @@ import {
 import { Random } from "../../../../workloads/random.ts";
 
 test("the one-way delays of a WAN preset are half of the measured round-trip times", () => {
+  // The three data centres of this preset are in Virginia, Ireland and Frankfurt.
   const atlantic = createPresetWan("atlantic", ["v", "i", "f"]);
   const pairs = [
     ["v", "i", 40.5],

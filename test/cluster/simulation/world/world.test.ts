@@ -123,6 +123,7 @@ describe("a simulated world", () => {
     const boot: Boot = ({ files, network, nodeId, timers, clock }, watch) => ({
       async start() {
         const startedAtMs = Math.round(clock.nowMs());
+        // Labels each event with the start time of the process that saw it.
         const note = (event: string): void => {
           if (nodeId === "n1") seen.push(`${event} of ${startedAtMs}`);
         };
@@ -202,6 +203,7 @@ describe("a simulated world", () => {
         });
       },
     });
+    // The process is killed in its first disk modification (`changes`) after 150 ms.
     const fault = { atMs: 150, forMs: 100, changes: 1, writtenPercent: 50 } as const;
     const faults: SimulatedFault[] = [{ kind: "kill-in-write", node: "n1", ...fault }];
     const world = createWorld(boot, faults);

@@ -8,6 +8,7 @@ import { fuzz } from "../../../support/fuzz.ts";
 const datagrams = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 });
 const credit = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
+/** `sinceMs` is the start time of the node's process. */
 const ADDRESSES = [{ id: "n1", address: "h:1", sinceMs: 1_790_000_000_000 }];
 
 function sumLengths(parts: readonly { readonly length: number }[]): number {

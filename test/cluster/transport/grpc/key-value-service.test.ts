@@ -24,6 +24,7 @@ const SUCCESS: AnswerMessage = {
   values: [],
   context: undefined,
 };
+/** `fate` is "not-done" if the write certainly had no effect, and "unknown" otherwise. */
 const createErrorResponse = (code: ClusterErrorCode, fate: WriteFate): AnswerMessage => {
   return { ...SUCCESS, error: { code, text: "why", fate } };
 };
@@ -79,6 +80,7 @@ test("after a ring change, a write is retried with its id and a shorter timeout"
   expect(requests[1]!.id).toEqual(requests[0]!.id);
   expect(requests[0]!.timeoutMs).toBe(300);
   expect(requests[1]!.timeoutMs).toBeLessThan(300);
+  // `aloneMs` is the time for which the sender promises not to retry. It is 0 in a retry.
   expect(requests[1]!.aloneMs).toBe(0);
 });
 
@@ -116,6 +118,7 @@ test("each write carries the number of the oldest write that is still in flight"
   const { requests, put } = createService([SUCCESS, SUCCESS, SUCCESS]);
   await Promise.all([put(), put()]);
   await put();
+  // `openFrom` is the lowest request number that is still in flight.
   expect(requests.map(({ id, openFrom }) => [id.number, openFrom])).toEqual([
     [0, 0],
     [1, 0],

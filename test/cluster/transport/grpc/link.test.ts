@@ -1,4 +1,5 @@
-// Tests one end of a stream. The test controls the other end.
+// Tests a link, which is one end of a gRPC stream with credit-based flow control. The test controls
+// the other end.
 
 import { expect, test } from "vitest";
 import { decodeFrame, encodeFrame, Link } from "../../../../cluster/transport/grpc/link.ts";
@@ -11,6 +12,7 @@ class OtherEnd {
   endCalls = 0;
   /** The total size of the datagrams that the link has sent to this end. */
   sentBytes = 0;
+  /** The queueing delay that the link reported for each received datagram. */
   readonly waitsMs: number[] = [];
   creditEvents = 0;
   readonly link: Link;

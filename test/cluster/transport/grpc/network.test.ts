@@ -43,6 +43,8 @@ async function open(
   });
   const port = await server.listen(listen);
   const address = `127.0.0.1:${port}`;
+  // `sinceMs` is the start time of the process, and `turns` schedules work for a later event-loop
+  // tick.
   const network = new GrpcNetwork({
     self: { cluster, node, address: isClient ? "" : address, sinceMs: ++startedCount },
     clock: { nowMs: () => systemClock.now() / 1e6 },
