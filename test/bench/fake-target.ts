@@ -1,5 +1,5 @@
-// A fake target whose operations behave as the test specifies, and workload clients that count the
-// operations they generate.
+// A fake target (the adapter through which a load loop calls a store) whose operations behave as
+// the test specifies, and workload clients that count the operations they generate.
 
 import { Outcome, PENDING, type Target, type TargetResult } from "../../bench/measure/target.ts";
 import type { Operation, WorkloadClient } from "../../workloads/workload.ts";
@@ -11,8 +11,11 @@ export type Behaviour = (client: number, operation: Operation) => Outcome | Prom
 
 export class FakeTarget implements Target {
   pending: Promise<unknown> = Promise.resolve();
+  /** Operations whose OperationKind is below this value need no call of `finish`. */
   readonly finishFromKind: number = 6;
+  /** Whether the store runs in other processes. */
   isElsewhere = false;
+  /** If set, the error that ends the run. */
   fatal: unknown;
   /** The errors of rejected operations. */
   readonly failures: unknown[] = [];

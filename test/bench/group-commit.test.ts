@@ -46,6 +46,7 @@ function runWorkloadPhase(engine: Engine, workload: CoreWorkload, phase: "load" 
     phase,
     clients: CLIENTS,
     operations: OPERATIONS,
+    // The load model.
     offer: { kind: "closed" },
     warmupOperations: 0,
     latency: true,

@@ -5,6 +5,7 @@ import type { Engine, MaybePromise, ScanChunk, ScanOptions } from "../../engines
 import { nullModule } from "../../engines/null/null.ts";
 
 export interface MapEngineOptions {
+  /** Whether operations return promises instead of completing synchronously. */
   readonly promises: boolean;
   /** Called before each get, put and scan. If it throws, the operation fails with that error. */
   readonly before?: (operation: "get" | "put" | "scan", key: Uint8Array) => void;
@@ -21,7 +22,9 @@ export class MapEngine {
     this.#options = options;
   }
 
-  /** Casts this object to an Engine. It implements only the members that a target uses. */
+  /**
+   * Casts this object to an Engine. It implements only the members that the load generator uses.
+   */
   asEngine(): Engine {
     return this as unknown as Engine;
   }

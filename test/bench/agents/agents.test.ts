@@ -1,5 +1,6 @@
 // Tests that load from several machines forms a single run: every operation is executed exactly
-// once, and lost agents are reported.
+// once, and lost agents are reported. An agent is a process that generates load on behalf of the
+// runner, the process that coordinates the benchmark.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -65,7 +66,7 @@ test("two agents share the load of an experiment, and run every operation once",
   expect(counted.reduce((sum, each) => sum + each, 0)).toBe(3001);
 });
 
-test("agents and cores can read the records of a run that counted stale reads", async () => {
+test("agents and extra cores can read records left by a run that counted stale reads", async () => {
   const { address } = await startAgent();
   const mix = "{readproportion: 0.4, updateproportion: 0.4, insertproportion: 0.2}";
   const sizes = "records: 50, operations: 1000, warmup: 0, value: 100";
@@ -88,6 +89,7 @@ test("agents and cores can read the records of a run that counted stale reads", 
   }
 });
 
+/** `offer` is the load model (here a closed loop). */
 const RUN_OPTIONS = {
   clients: 4,
   warmupOperations: 0,
@@ -103,10 +105,10 @@ function createLoad(options: { readonly seconds: number; readonly signal: AbortS
   const { seconds, signal } = options;
   const sizes = { records: 100, operations: 0, valueBytes: 100, seed: 1, clients: 4 };
   const shared: SharedWorkload = { name: "workloadc", options: sizes };
-  const one = { [DEFAULT_CENTRE]: 1 };
+  const onePerCentre = { [DEFAULT_CENTRE]: 1 };
   const cluster: ClusterDestination["cluster"] = {
-    nodes: one,
-    replicas: one,
+    nodes: onePerCentre,
+    replicas: onePerCentre,
     conflicts: "dvv",
     sloppy: false,
     wanMs: 0,
@@ -161,10 +163,10 @@ test("an agent that is lost during a run is named, and makes the run partial", a
   const end = new AbortController();
   const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
   let isClosed = false;
-  const onProgress = ({ more: overrides = "" }: Progress) => {
+  const onProgress = ({ more: statusText = "" }: Progress) => {
     if (!isClosed) lost.close();
     isClosed = true;
-    if (overrides.includes(`lost agents: ${lost.address}`)) end.abort();
+    if (statusText.includes(`lost agents: ${lost.address}`)) end.abort();
   };
   const measured = await agentPool.run({ ...options, onProgress } as never, shared, destination);
   agentPool.close();

@@ -29,6 +29,10 @@ beforeAll(() => {
 });
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
+/**
+ * A load generator that is busy all of the time, and whose store is local (`isElsewhere` means
+ * remote).
+ */
 const BUSY = { busy: 1, isElsewhere: false };
 
 test("a busy generator is the bottleneck if the store is fast or remote", () => {
@@ -104,6 +108,7 @@ test.each([
   ["closed", false],
   ["open", true],
 ])("merged read-modify-write intervals equal those of one recorder, %s loop", (_, openLoop) => {
+  // `isPart` marks a recorder whose results will be merged with those of other generators.
   const createRecorder = (isPart: boolean) => {
     return new Recorder({ latency: true, openLoop, startNs: 0, notFoundFails: true, isPart });
   };
@@ -173,6 +178,7 @@ test("a run that is interrupted before it begins stops on all threads", async ()
     const stopped = await generators.run(
       {
         ...({ engine, workload: makeWorkload(shared), phase: "run", clients: 2 } as const),
+        // The load model.
         offer: { kind: "closed" },
         operations,
         warmupOperations: 0,

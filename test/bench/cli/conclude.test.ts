@@ -18,6 +18,7 @@ function formatRows(rows: readonly Row[]): string {
     failures: [],
     canResume: false,
   };
+  // `isAllAbsent` would mean that none of the requested engines is installed.
   const exit = printResult(context, outcome, { json: false, isAllAbsent: false });
   expect(exit).toBe(Exit.ok);
   return text;
@@ -48,6 +49,7 @@ test("the speed-up from more cores is printed below the tables", () => {
 
 test("the table shows throughput with and without compaction, and marks unusable values", () => {
   const stats = { writeAmplification: 2, compactionDebtBytes: 1e12 };
+  // `settled` holds the throughput that includes the wait for compactions to finish.
   const overrides = { settled: { ms: 1, opsPerSec: 40 }, stats };
   const text = formatRows([makeRow({ opsPerSec: 900, over: overrides })]);
   expect(text).toMatch(/ops\/s +range +with compaction +p50.*\nhashlog +1 +900 +40\.0 /);

@@ -272,9 +272,9 @@ test.each([
   for (const [commandLine, code, ...fragments] of cases) {
     const argv = commandLine.split(" ").filter((arg) => arg !== "");
     const { exit, out, err } = await cli(...argv.map(expandDir));
-    expect({ words: commandLine, exit, err }).toMatchObject({ exit: code });
-    expect({ words: commandLine, out, lines: err.split("\n").length - 1 }).toEqual({
-      words: commandLine,
+    expect({ commandLine, exit, err }).toMatchObject({ exit: code });
+    expect({ commandLine, out, lines: err.split("\n").length - 1 }).toEqual({
+      commandLine,
       out: "",
       lines: 1,
     });

@@ -1,4 +1,4 @@
-// Tests that every command warns when it is to generate load on more cores than the machine has.
+// Tests that every command warns when the load is requested from more cores than the machine has.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -52,5 +52,5 @@ test("choose prints the warning before it measures", async () => {
     },
     [...args, ...DATA],
   );
-  expect({ isTold: hasWarned, exit: outcome.exit }).toEqual({ isTold: true, exit: 130 });
+  expect({ hasWarned, exit: outcome.exit }).toEqual({ hasWarned: true, exit: 130 });
 });

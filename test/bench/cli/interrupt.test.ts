@@ -34,7 +34,7 @@ test("signals within a second of the first count as the same interrupt", () => {
   source.emit("SIGINT");
   expect(exits).toEqual([]);
   expect(lines).toHaveLength(1);
-  // The second is measured from the first signal, so repeated signals eventually force an exit.
+  // The one-second window starts at the first signal, so repeated signals eventually force an exit.
   clock.spend(0.001e9);
   source.emit("SIGINT");
   expect(exits).toEqual([130]);

@@ -49,7 +49,7 @@ describe("help", () => {
     }
   });
 
-  test("mentions faults only for engines, and shows the defaults of flags", async () => {
+  test("mentions faults only for the `engines` command, and shows flag defaults", async () => {
     for (const commandName of ["ycsb", "report", "hlog", "generate"]) {
       const argv = commandName === "ycsb" ? [commandName, "run"] : [commandName];
       const { out } = await cli(...argv, "--help", "--all");

@@ -71,6 +71,7 @@ test("records that cannot be read or removed at the end are reported", () => {
   const outcome = runRingbench("run", file, "--out", "stuck");
   expect(outcome).toMatchObject({ exit: 0 });
   expect(outcome.out).toContain("5 records that could not be read at the end");
+  // A space is the namespace in which a run keeps its records.
   const [space] = fs.readdirSync(path.join(dir, "records"));
   const clearCommand = `stores clear --space ${space!.replace("ringbench-", "")} --store ADDRESS`;
   expect(outcome.err).toContain(`\`ringbench ${clearCommand}\` to remove them (gone)`);

@@ -109,6 +109,7 @@ describe("Ctrl-C", () => {
     });
     checkOutput(["doctor", "--json"], outcome.out);
     expect(outcome.exit).toBe(130);
+    // `fit` is whether the machine is fit for benchmarking.
     const { partial, fit, checks } = JSON.parse(outcome.out);
     expect({ partial, fit }).toEqual({ partial: true, fit: false });
     expect(checks).toContainEqual(expect.objectContaining({ name: "CPU noise", state: "unknown" }));

@@ -60,11 +60,11 @@ test("a rerun of ycsb run reloads the records, and ignores the result's output p
   fs.rmSync(path.join(dir, "records"), { recursive: true });
   const { p } = readResult(first).experiment!["ycsb run"] as { readonly p: readonly string[] };
   const [elsewhere, file] = [path.join(dir, "elsewhere"), path.join(dir, "results.txt")];
-  const writing = copyWithFlags(first, "writing", {
+  const withOutputPaths = copyWithFlags(first, "writing", {
     dir: elsewhere,
     p: [...p, `exportfile=${file}`],
   });
-  const outcome = await cli("run", writing, "--out", again, "--json");
+  const outcome = await cli("run", withOutputPaths, "--out", again, "--json");
   expect(outcome).toMatchObject({ exit: 0 });
   expect(JSON.parse(outcome.out).rows).toMatchObject([{ benchmark: "workloada", operations: 200 }]);
   expect([elsewhere, file].filter((each) => fs.existsSync(each))).toEqual([]);
@@ -98,6 +98,7 @@ test("a rerun needs permission for code and commands, and ignores stored address
   for (const [flags, reason] of [
     [{ engines: ["memory", "./hidden.mjs"] }, "would execute ./hidden.mjs; use --allow-code"],
     [{ engines: "memory,./hidden.mjs" }, "would execute ./hidden.mjs; use --allow-code"],
+    // --rival is the command of an external benchmark program with db_bench's interface.
     [{ ...plain, rival: "touch it" }, "would run touch it: use --allow-commands"],
     [
       { ...plain, store: `redis://me:secret@${address}` },
@@ -132,8 +133,11 @@ test("a rerun uses the engine defaults that the result recorded", async () => {
     const { config, rows } = JSON.parse(outcome.out) as Result;
     return JSON.stringify([config.engineSettings, rows.map(({ engine }) => engine)]);
   };
-  const part = { engine: ["hashlog", "memory"], workload: { name: "workloada", records: 50 } };
-  for (const experiment of [result.experiment!, part]) {
+  const plainExperiment = {
+    engine: ["hashlog", "memory"],
+    workload: { name: "workloada", records: 50 },
+  };
+  for (const experiment of [result.experiment!, plainExperiment]) {
     const changed = await rerunWithDefaults({ fileSizeBytes: 2 ** 20 }, experiment);
     expect(changed).toMatch(/fileSizeBytes\W+1048576/);
     const same = await rerunWithDefaults({ fileSizeBytes: 2 ** 30 }, experiment);

@@ -88,7 +88,7 @@ test.each(commands)("every flag of %j can be given twice", async (names, command
   }
 });
 
-describe("a repeated set flag", () => {
+describe("a repeated flag whose values form a set", () => {
   test.each([
     ["engines", "--engines", ["lsm,memory", "memory, hashlog"], "lsm,memory,hashlog"],
     ["engines", "--benchmarks", ["readseq,compact", "readseq"], "readseq,compact,readseq"],
@@ -152,8 +152,8 @@ test("a result and a saved command record only the values that were used", async
   }
 });
 
-describe("the command that a gate measures", () => {
-  test("has each flag once, because an old base release keeps only the last value", async () => {
+describe("the command that the performance regression gate measures", () => {
+  test("has each flag once, because older releases keep only the last value", async () => {
     const notes: string[] = [];
     const given =
       "engines --engines lsm --records 1 --cold --engines=./mine.ts --records 2 --new x";

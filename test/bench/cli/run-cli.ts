@@ -35,13 +35,16 @@ export function cliWith(overrides: ContextOverrides, ...argv: string[]): Promise
   return runCliWithListener(() => {}, argv, "ringbench", overrides);
 }
 
-/** For tests in which neither the store nor the measured values matter. */
+/**
+ * Runs the command line on a fake executor, for tests in which neither the store nor the measured
+ * values matter.
+ */
 export function fakeCli(...argv: string[]): Promise<CliOutcome> {
   const { executeTrial } = createFakeExecutor();
   return cliWith({ executeTrial }, ...argv);
 }
 
-/** For tests that need the real engine, but not its process. */
+/** Runs the command line with the real engine, but in this process instead of a worker process. */
 export function inProcessCli(...argv: string[]): Promise<CliOutcome> {
   return cliWith({ executeTrial: executeInProcess }, ...argv);
 }

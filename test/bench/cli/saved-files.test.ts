@@ -44,7 +44,14 @@ afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 const COMMANDS = {
   "rebuilding a report": ["report", "one"],
   "overwriting another report": ["report", "one", "--out", "two"],
-  "saving a question": ["choose", "question.yaml", "--reads", "90%", "--save", "question.yaml"],
+  "saving the options of choose": [
+    "choose",
+    "question.yaml",
+    "--reads",
+    "90%",
+    "--save",
+    "question.yaml",
+  ],
   "writing a JUnit report": [
     "gate",
     "compare",
@@ -57,7 +64,7 @@ const COMMANDS = {
 };
 
 for (const [description, args] of Object.entries(COMMANDS)) {
-  test(`${description} changes no file, and the error names the file that could not be written`, () => {
+  test(`${description} changes no file, and the error names the unwritable file`, () => {
     // Modify the report, as another version or a user might, so that it has to be rewritten.
     fs.appendFileSync(resolvePath("one/report.html"), "<!-- seen -->\n");
     const before = readFolder(dir);

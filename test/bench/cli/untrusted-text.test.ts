@@ -38,7 +38,7 @@ beforeAll(() => {
 afterAll(() => fs.rmSync(dir, { recursive: true }));
 afterEach(() => vi.unstubAllEnvs());
 
-test("a gate escapes the name in its table, annotations, summary and JUnit report", async () => {
+test("`gate` escapes the name in its table, annotations, summary and JUnit report", async () => {
   vi.stubEnv("GITHUB_ACTIONS", "true");
   vi.stubEnv("GITHUB_OUTPUT", file("output"));
   const flags = ["--junit", file("junit.xml"), "--summary", file("summary.md")];

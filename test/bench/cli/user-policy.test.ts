@@ -1,4 +1,6 @@
-// Tests that a custom compaction policy is treated as user code, like a custom engine.
+// Tests that a custom compaction policy is treated as user code, like a custom engine. The policy's
+// `runs` is its limit on sorted runs in level 0; the tests change it only to edit the policy's
+// source.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -11,15 +13,15 @@ const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-user-policy-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
 const policyFile = path.join(dir, "mine.mjs");
-const writePolicy = (runs: number) => {
-  const policy = `{ name: "mine", runs: ${runs}, plan: () => undefined }`;
+const writePolicy = (sortedRuns: number) => {
+  const policy = `{ name: "mine", runs: ${sortedRuns}, plan: () => undefined }`;
   fs.writeFileSync(policyFile, `export const policy = ${policy};\n`);
 };
 const readResult = (out: string): Result => {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
 };
 
-test("an experiment reruns only the runs whose policy was edited", async () => {
+test("an experiment repeats only the benchmark runs whose policy was edited", async () => {
   writePolicy(4);
   const file = path.join(dir, "mine.yaml");
   const workload = "workload: {name: workloada, records: 50, operations: 50}";
@@ -40,7 +42,8 @@ test("the imports of a policy count as its code, and are embedded in the result"
   fs.mkdirSync(path.dirname(policy), { recursive: true });
   const text = `export const policy = { name: "p", runs: RUNS, plan: () => undefined };`;
   fs.writeFileSync(policy, `import { RUNS } from "../knobs.mts";\n${text}`);
-  const setRuns = (runs: number) => fs.writeFileSync(knobs, `export const RUNS = ${runs};`);
+  const setSortedRuns = (sortedRuns: number) =>
+    fs.writeFileSync(knobs, `export const RUNS = ${sortedRuns};`);
   const [file, out] = [path.join(dir, "imports.yaml"), path.join(dir, "imports-out")];
   const lines = [
     `engine: {name: lsm, compaction: [leveled, ${policy}]}`,
@@ -48,9 +51,9 @@ test("the imports of a policy count as its code, and are embedded in the result"
     `claims: ["compaction=${policy} opsPerSec > 0"]`,
   ];
   fs.writeFileSync(file, lines.join("\n"));
-  setRuns(4);
+  setSortedRuns(4);
   await fakeCli("run", file, "--out", out);
-  setRuns(5);
+  setSortedRuns(5);
   const changed = await cli("run", out, "--allow-code", "--out", `${out}-changed`);
   expect(changed).toMatchObject({ exit: 64, err: expect.stringContaining(`requires ${knobs}`) });
   const edited = await fakeCli("run", file, "--with-code", "--out", out);

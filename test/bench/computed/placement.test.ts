@@ -1,5 +1,6 @@
 // Compares the placement metrics with the formula for random tokens, and checks that they expose an
-// unbalanced ring.
+// unbalanced ring. `spread` is the relative standard deviation of the nodes' shares of the keys,
+// and `efficiency` is the mean share divided by the largest.
 
 import { describe, expect, test } from "vitest";
 import { computePlacement } from "../../../bench/computed/placement.ts";
@@ -46,7 +47,7 @@ describe("a claim about a placement", () => {
   test.each([
     ["holds", balanced],
     ["fails", unbalanced],
-  ])("%s, depending on whether the ring is balanced", (verdict, strategy) => {
+  ])('"efficiency > 90 %" %s, depending on whether the ring is balanced', (verdict, strategy) => {
     const rows = [1, 2].map((run) => {
       const settings = { strategy: "fixed-partitions", nodes: 64, tokens: 8, rings: 1 } as const;
       const metrics = computePlacement(settings, new Random(run), strategy);
@@ -55,6 +56,7 @@ describe("a claim about a placement", () => {
         benchmark: "placement",
         target: "computed",
         run,
+        // A row stores its computed metrics in `figures`.
         figures: metrics,
       };
     });

@@ -23,10 +23,14 @@ function startProgram() {
   };
   const monitor = new ProgramMonitor({ clock: time, timer: time, readUsage });
   monitor.start(1);
+  // Lets the program run for the given time, with the given CPU and memory use.
   const work = (seconds: number, cores: number, anonymousBytes: number) => {
     Object.assign(state, { cpuNs: readCpuNs(), sinceNs: time.currentNs, cores, anonymousBytes });
     return time.runUntil(time.promiseAt(time.currentNs + seconds * 1e9, undefined));
   };
+  // Ends a benchmark whose duration the program reports as `seconds`. Returns a function that adds
+  // its costs to a row.
+  // `hasSetup` allows untimed work before the benchmark starts.
   const report = (seconds: number, hasSetup = false) => {
     monitor.noteEnd("benchmark");
     return monitor.finishBenchmark(seconds * 1e9, hasSetup);

@@ -191,10 +191,12 @@ describe("DbBenchProgress", () => {
   });
 });
 
-test("buckets without percentages, as the rivals print them, give the same percentiles", () => {
+test("buckets without percentages, as other programs print, give equal percentiles", () => {
   const block = BLOCK.replaceAll("NAME", "readrandom");
   const bare = block.replaceAll(/(\] +\d+) .*/g, "$1");
-  const [usual, rival] = [block, bare].map((text) => parseOutput(text).reports[0]!.histograms);
+  const [usual, withoutPercentages] = [block, bare].map(
+    (text) => parseOutput(text).reports[0]!.histograms,
+  );
   expect(bare).not.toBe(block);
-  expect(computeNativeLatency(rival!)).toEqual(computeNativeLatency(usual!));
+  expect(computeNativeLatency(withoutPercentages!)).toEqual(computeNativeLatency(usual!));
 });

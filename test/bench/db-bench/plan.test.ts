@@ -26,6 +26,7 @@ function planProcesses(
   return processes.map(({ flags, benchmarks }) => ({
     flags: new Map(flags.map((flag) => flag.slice(2).split("=") as [string, string])),
     names: benchmarks.map(({ nativeName }) => nativeName),
+    // ringbench's names for the benchmarks, or undefined for an untimed fill.
     ownNames: benchmarks.map(({ benchmark }) => benchmark?.name),
   }));
 }

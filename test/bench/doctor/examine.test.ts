@@ -1,4 +1,6 @@
-// Tests the measurements of `doctor` and its overall verdict, in virtual time.
+// Tests the measurements of `doctor` and its overall verdict, in virtual time. A machine is "fit"
+// if it is suitable for benchmarking. A check's `found` is its observation, and its `cure` is the
+// suggested fix.
 
 import { describe, expect, test } from "vitest";
 import { formatDoctorReport } from "../../../bench/cli/commands/doctor/text.ts";
@@ -130,7 +132,7 @@ test("skipped measurements make the verdict inconclusive, unless a check has fai
   ).toBe("unfit");
 });
 
-test("the environment checks behind a result's warnings rate three problems as poor", () => {
+test("runEnvironmentChecks rates powersave, a single core and ramfs as poor", () => {
   const environment = { ...ENVIRONMENT, governor: "powersave", cores: 1, fileSystem: "ramfs" };
   const poor = runEnvironmentChecks(environment).filter(({ state }) => state === "poor");
   expect(poor).toHaveLength(3);

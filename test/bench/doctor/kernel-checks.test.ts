@@ -1,5 +1,5 @@
 // Tests the checks of kernel counters, using two samples of /proc and /sys files taken one second
-// apart.
+// apart. A check's `found` is its observation, and its `cure` is the suggested fix.
 
 import { expect, test } from "vitest";
 import type { CheckName } from "../../../bench/doctor/check.ts";

@@ -1,5 +1,7 @@
 // Goal: the built-in engines detect or recover from every kind of damage, and the checker catches a
-// store that returns wrong data.
+// store that returns wrong data. The acceptable outcomes are "detected" (the engine reports an
+// error), "recovered" (all writes are present) and "prefix" (only the latest writes are missing,
+// where the fault permits that).
 
 import fs from "node:fs";
 import os from "node:os";

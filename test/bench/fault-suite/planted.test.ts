@@ -22,6 +22,7 @@ afterAll(() => fs.rmSync(root, { recursive: true, force: true }));
 const CASES = 80;
 
 interface Planted extends PlantedBug {
+  /** Describes the bug. To plant it, the source text `from` in `file` is replaced with `to`. */
   readonly what: string;
   readonly engine: "hashlog" | "lsm";
   readonly fault: FaultName;

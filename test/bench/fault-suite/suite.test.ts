@@ -161,14 +161,14 @@ test("faults get equal shares of the time that remains after the engine has load
 const NATIVE = ["rocksdb", "leveldb", "lmdb", "sqlite"];
 
 test.each(["hashlog", "lsm", "memory", ...NATIVE])(
-  "%s verifies reads as it declares",
+  "%s returns corrupted values only if it declares that reads are unverified",
   async (name) => {
     const module = await loadEngine(name);
     if (module.version().endsWith("not installed")) return;
-    const [bytes] = await injectFault(name, "changed byte", 40);
-    expect(bytes!.cases).toBe(40);
-    const isInvented = bytes!.example?.what.includes("that was never written") === true;
-    expect(isInvented, bytes!.example?.what).toBe(!module.supports.verifiesReads);
+    const [row] = await injectFault(name, "changed byte", 40);
+    expect(row!.cases).toBe(40);
+    const hasUnwrittenValue = row!.example?.what.includes("that was never written") === true;
+    expect(hasUnwrittenValue, row!.example?.what).toBe(!module.supports.verifiesReads);
   },
 );
 
@@ -182,32 +182,34 @@ test.each(["hashlog", "lsm", "memory", ...(isNightly ? NATIVE : [])])(
   },
 );
 
-describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
-  test("an engine that acknowledges before syncing loses writes on power loss", async () => {
-    const hasty = path.join(root, "hasty.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    fs.writeFileSync(
-      hasty,
-      `import { sqliteModule } from ${sqlite};
+describe.skipIf(!hasProgram(process.env, ["strace"]))(
+  "faults injected through recorded system calls (needs strace)",
+  () => {
+    test("an engine that acknowledges before syncing loses writes on power loss", async () => {
+      const hasty = path.join(root, "hasty.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      fs.writeFileSync(
+        hasty,
+        `import { sqliteModule } from ${sqlite};
        const open = (options) => sqliteModule.open({ ...options, durability: "os" });
        export const engine = { ...sqliteModule, name: "hasty", open };`,
-    );
-    const runFault = async (specifier: string) => {
-      const [row] = await injectFault(specifier, "power loss", 30, "group");
-      expect(row!.cases, row!.note).toBe(30);
-      return countIncorrectOutcomes(row!);
-    };
-    expect(await runFault("sqlite")).toBe(0);
-    expect(await runFault(hasty)).toBeGreaterThan(0);
-  });
+      );
+      const runFault = async (specifier: string) => {
+        const [row] = await injectFault(specifier, "power loss", 30, "group");
+        expect(row!.cases, row!.note).toBe(30);
+        return countIncorrectOutcomes(row!);
+      };
+      expect(await runFault("sqlite")).toBe(0);
+      expect(await runFault(hasty)).toBeGreaterThan(0);
+    });
 
-  test("an engine that acknowledges before writing loses data on crash or disk fault", async () => {
-    const late = path.join(root, "late.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    // Each write is deferred until the next call, and its error is swallowed.
-    fs.writeFileSync(
-      late,
-      `import { sqliteModule } from ${sqlite};
+    test("an engine that acknowledges before writing loses data in each fault", async () => {
+      const late = path.join(root, "late.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      // Each write is deferred until the next call, and its error is swallowed.
+      fs.writeFileSync(
+        late,
+        `import { sqliteModule } from ${sqlite};
        async function open(options) {
          const engine = await sqliteModule.open(options);
          let waiting = () => {};
@@ -231,35 +233,35 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
          });
        }
        export const engine = { ...sqliteModule, name: "late", open };`,
-    );
-    for (const [fault, casesMax] of [
-      ["crash point", 20],
-      ["full disk", 2],
-      ["failing disk", 2],
-    ] as const) {
-      const runFault = async (specifier: string) => {
-        const [row] = await injectFault(specifier, fault, casesMax);
-        expect(row!.cases, row!.note).toBe(casesMax);
-        return row!;
-      };
-      const honest = await runFault("sqlite");
-      expect(countIncorrectOutcomes(honest), honest.example?.what).toBe(0);
-      expect(honest.note).toContain("strace");
-      expect(countIncorrectOutcomes(await runFault(late)), fault).toBeGreaterThan(0);
-    }
-  });
+      );
+      for (const [fault, casesMax] of [
+        ["crash point", 20],
+        ["full disk", 2],
+        ["failing disk", 2],
+      ] as const) {
+        const runFault = async (specifier: string) => {
+          const [row] = await injectFault(specifier, fault, casesMax);
+          expect(row!.cases, row!.note).toBe(casesMax);
+          return row!;
+        };
+        const honest = await runFault("sqlite");
+        expect(countIncorrectOutcomes(honest), honest.example?.what).toBe(0);
+        expect(honest.note).toContain("strace");
+        expect(countIncorrectOutcomes(await runFault(late)), fault).toBeGreaterThan(0);
+      }
+    });
 
-  test("detects an engine that fails to open, dies or hangs after a crash", async () => {
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    for (const [end, outcome, hangMs] of [
-      ['throw new Error("not closed")', "missingKey", 600_000],
-      ["process.exit(7)", "crash", 600_000],
-      [HANG, "hang", 2000],
-    ] as const) {
-      const fragile = path.join(root, `fragile-${outcome}.mjs`);
-      fs.writeFileSync(
-        fragile,
-        `import fs from "node:fs";
+    test("detects an engine that fails to open, dies or hangs after a crash", async () => {
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      for (const [end, outcome, hangMs] of [
+        ['throw new Error("not closed")', "missingKey", 600_000],
+        ["process.exit(7)", "crash", 600_000],
+        [HANG, "hang", 2000],
+      ] as const) {
+        const fragile = path.join(root, `fragile-${outcome}.mjs`);
+        fs.writeFileSync(
+          fragile,
+          `import fs from "node:fs";
          import { sqliteModule } from ${sqlite};
          const open = async (options) => {
            const mark = options.dir + "/in use";
@@ -274,21 +276,21 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
            return engine;
          };
          export const engine = { ...sqliteModule, name: "fragile", open };`,
-      );
-      const limits = { ...OPTIONS.limits, hangMs };
-      const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
-      const [row] = await runFaultSuiteOnEngine(await loadSuiteEngine(fragile), options);
-      expect(row!.cases, row!.note).toBe(2);
-      expect(row![outcome]).toBeGreaterThan(0);
-    }
-  });
+        );
+        const limits = { ...OPTIONS.limits, hangMs };
+        const options = { ...OPTIONS, limits, faults: ["crash point"], casesMax: 2 } as const;
+        const [row] = await runFaultSuiteOnEngine(await loadSuiteEngine(fragile), options);
+        expect(row!.cases, row!.note).toBe(2);
+        expect(row![outcome]).toBeGreaterThan(0);
+      }
+    });
 
-  test("skips a fault whose recording cannot be replayed, and gives the reason", async () => {
-    const linking = path.join(root, "linking.mjs");
-    const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
-    fs.writeFileSync(
-      linking,
-      `import fs from "node:fs";
+    test("skips a fault whose recording cannot be replayed, and gives the reason", async () => {
+      const linking = path.join(root, "linking.mjs");
+      const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
+      fs.writeFileSync(
+        linking,
+        `import fs from "node:fs";
        import { sqliteModule } from ${sqlite};
        const open = async (options) => {
          const engine = await sqliteModule.open(options);
@@ -297,12 +299,13 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("needs strace", () => {
          return engine;
        };
        export const engine = { ...sqliteModule, name: "linking", open };`,
-    );
-    const [row] = await injectFault(linking, "crash point", 5);
-    expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
-    expect(row!.note).toContain("not tried: cannot record system calls: link on store/ENGINE");
-  });
-});
+      );
+      const [row] = await injectFault(linking, "crash point", 5);
+      expect(row).toMatchObject({ cases: 0, hang: 0, crash: 0 });
+      expect(row!.note).toContain("not tried: cannot record system calls: link on store/ENGINE");
+    });
+  },
+);
 
 test("the row of a built-in engine notes how power loss is simulated", async () => {
   const [row] = await injectFault("lsm", "power loss", 1);

@@ -1,5 +1,6 @@
 // Goal: servers that are partitioned off together can reach each other, but no other server, until
-// the partition heals. A connection through a server's proxy uses that server's links.
+// the partition heals. A link is a TCP proxy for the traffic from one server to another. A
+// connection through a server's HTTP CONNECT proxy uses that server's links.
 
 import http from "node:http";
 import net from "node:net";

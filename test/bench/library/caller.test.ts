@@ -67,9 +67,10 @@ function startCaller(spec: ExperimentSpec, flags = [fileURLToPath(CALLER)], env:
 
 /** Lists the directories of the control groups in which the caller has placed these processes. */
 function listGroups(caller: number, pids: readonly number[]): string[] {
-  const own = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
+  const groupPattern = new RegExp(`^\\d+:([^:]*):(.*/ringbench-${caller}-\\d+)$`, "m");
   return pids.flatMap((pid) => {
-    const [, controller, group] = own.exec(fs.readFileSync(`/proc/${pid}/cgroup`, "utf8")) ?? [];
+    const [, controller, group] =
+      groupPattern.exec(fs.readFileSync(`/proc/${pid}/cgroup`, "utf8")) ?? [];
     return group === undefined ? [] : [path.join("/sys/fs/cgroup", controller!, group)];
   });
 }
@@ -84,6 +85,7 @@ async function expectNothingLeft(
   const { child, ended, untilMeasuring } = startCaller(spec);
   await untilMeasuring();
   const started = listDescendants(child.pid!);
+  // The reaper is the helper process that cleans up after the caller has died.
   const reapers = listReapers(child.pid!);
   const workers = started.filter((pid) => !reapers.includes(pid));
   const groups = listGroups(child.pid!, workers).filter(fs.existsSync);

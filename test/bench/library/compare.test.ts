@@ -47,7 +47,7 @@ test("a comparison of two results states that their runs were not interleaved", 
   expect(() => compare(results[0]!, results[1] as never)).toThrow("compare([a, b])");
 });
 
-test("rejects a result of choose, which already has its own verdicts", () => {
+test("rejects a result of the `choose` command, which has its own verdicts", () => {
   const result = { ...createResult({ a: [1, 1, 1] }), choices: { mix: {} as never } };
   expect(() => compare(result)).toThrow("read its `choices` field");
   expect(() => compare([createResult({ b: [1, 1, 1] }), result])).toThrow(

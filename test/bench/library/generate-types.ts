@@ -1,6 +1,7 @@
-// Generates bench/library/spec-types.ts from the same declarations that validate a spec. Types
-// inferred by zod would lose the descriptions, and would force users' programs to compile the
-// declarations of half the package.
+// Generates bench/library/spec-types.ts from the same declarations that validate a spec (the
+// settings of an experiment or a command, as passed to the library). Types inferred by zod would
+// lose the descriptions, and would force users' programs to compile the declarations of half the
+// package.
 
 import { type Field, getSpecName } from "../../../bench/spec/fields.ts";
 
@@ -29,6 +30,7 @@ export function generateTypes(
 ): string {
   const interfaces = new Map<string, string>();
   const { parts, ...common } = experiment.properties!;
+  // `parts` holds named sub-experiments, whose settings may also be given at the top level.
   const part = parts!.additionalProperties as Schema;
   const own = Object.entries(common).filter(([name]) => {
     return name !== "$schema" && !(name in part.properties!);

@@ -216,6 +216,7 @@ test("rejects an engine whose file was edited after an earlier call", async () =
 test("runs are measured again after their latency file has changed", async () => {
   const latency = path.join(dir, "latency.csv");
   const measure = async (ms: number) => {
+    // The four one-way latencies: write (W), acknowledgement (A), read (R) and read response (S).
     const lines = [..."WARS"].map((leg) => `${leg},0,${ms}\n${leg},1,${ms}\n`);
     fs.writeFileSync(latency, `leg,quantile,latencyMs\n${lines.join("")}`);
     const spec = { ...IN_PROCESS, target: "sim", cluster: { latency }, repeat: 1 } as const;
@@ -248,6 +249,7 @@ test("resuming from a journal does not overwrite another benchmark's result", as
 });
 
 test("a plan lists the runs without measuring them", async () => {
+  // `leftOut` lists the runs that would be skipped.
   const { runs, leftOut, estimatedMs } = await plan({ ...SPEC, repeat: 2 }, { dir });
   const names = runs.map(({ engine, workload, run }) => `${run} ${engine} ${workload}`);
   expect(names.toSorted()).toEqual(
@@ -267,6 +269,7 @@ test("quorum() returns the same document as the quorum command", async () => {
 
 test("choose() returns a recommendation, and its result records the spec", async () => {
   const spec = { engines: ["memory"], reads: "100%", data: "100KB", seconds: 1 } as const;
+  // `choices` holds the engine recommendations, and `tunings` the results of the `try` option.
   const { choices, tunings, result } = await choose(spec, { dir });
   expect([choices.map(({ answer }) => answer.engines), tunings]).toEqual([[["memory"]], []]);
   expect(result.experiment).toMatchObject({ choose: { engines: "memory", reads: "100%" } });

@@ -63,6 +63,7 @@ test.skipIf(executable === undefined)(
       expect(await tab.locator("#note").textContent()).toBe("1 of 3 runs finished");
       expect(await tab.locator("#current p").textContent()).toContain("500 of 2,000 operations");
       expect(await tab.locator("svg.ring path").count()).toBeGreaterThan(10);
+      // Set SHOT to a path to save a screenshot for manual inspection.
       if (process.env.SHOT !== undefined) await tab.screenshot({ path: process.env.SHOT });
     } finally {
       await browser.close();

@@ -97,7 +97,7 @@ describe("closed loop", () => {
     expect(latencyNs!.p50).toBeLessThan(5.2e5);
   });
 
-  test("responses that arrive at the same moment are gathered into one round", async () => {
+  test("clients whose responses arrive together send their next requests together", async () => {
     const outstandingAtSend: number[] = [];
     const { time, loop } = setUp(4, 20, (clock) => {
       let outstanding = 0;

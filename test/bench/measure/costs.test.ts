@@ -34,6 +34,8 @@ test("deleting previously written data counts as zero bytes written, never fewer
 
 test("a partly written multi-page block counts only the bytes actually written", () => {
   const counters = new FakeProcessCounters();
+  // `passed` is the number of bytes passed to write calls, and `written` is what the kernel
+  // charged.
   counters.device = { read: 0, written: 0, cancelled: 0, passed: 0 };
   const meter = new CostMeter(counters);
   counters.device = { read: 0, written: 500_000, cancelled: 0, passed: 4096 };

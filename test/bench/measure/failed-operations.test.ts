@@ -28,8 +28,8 @@ const OPEN: LoadModel = {
 };
 
 /**
- * Runs reads of which the fraction `failing` fails after `failNs`. The remaining reads take
- * RESPONSE_NS, and a third of them find no record.
+ * Runs reads under the load model `offer`. The fraction `failing` of them fails after `failNs`. The
+ * remaining reads take RESPONSE_NS, and a third of them find no record.
  */
 async function measureReads(scenario: { offer: LoadModel; failing: number; failNs: number }) {
   const { offer, failing, failNs } = scenario;
@@ -129,6 +129,7 @@ test("with several generators, only successes count, per generator and in total"
   const scenario = { offer: CLOSED, failing: 0.5, failNs: 100 };
   const { outcome, map } = await measureReads(scenario);
   const { latencies, ...rest } = outcome;
+  // The result of one generator, which was always busy, and whose store ran in another process.
   const part = { outcome: rest, latencies: encodeBase64(latencies!), busy: 1, isElsewhere: true };
   const merged = mergeGenerators([part, part], { clients: 2, operations: 12_000 });
   const row = buildRow(merged, map);

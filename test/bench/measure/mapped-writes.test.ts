@@ -42,16 +42,21 @@ procTest("mapped and written bytes count once, across truncations (needs /proc)"
   });
 });
 
-test.each(["memory", "hashlog", "lsm"])("%s settles after a few small puts", async (name) => {
-  await inTempDir(async (dir) => {
-    const engine = await openEngine(name, { dir, durability: "os" });
-    const slicer = new Slicer(dir, AbortSignal.abort());
-    const value = new Uint8Array(100);
-    for (let i = 0; i < 100; i++) await engine.put(new TextEncoder().encode(`key ${i}`), value);
-    expect(await slicer.settle(engine)).toBeDefined();
-    await engine.close();
-  });
-});
+test.each(["memory", "hashlog", "lsm"])(
+  "the runner notices a few small puts to %s, and waits for them to settle",
+  async (name) => {
+    await inTempDir(async (dir) => {
+      const engine = await openEngine(name, { dir, durability: "os" });
+      // The Slicer runs a benchmark in time slices. `settle` syncs the store and waits for its
+      // compactions, and returns undefined if nothing was written.
+      const slicer = new Slicer(dir, AbortSignal.abort());
+      const value = new Uint8Array(100);
+      for (let i = 0; i < 100; i++) await engine.put(new TextEncoder().encode(`key ${i}`), value);
+      expect(await slicer.settle(engine)).toBeDefined();
+      await engine.close();
+    });
+  },
+);
 
 const BYTES = 4 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 1024 * 1024;

@@ -108,6 +108,7 @@ describe("open loop", () => {
         time.spend(100);
         return Outcome.ok;
       });
+      // If the store runs in another process, the generator sleeps instead of spinning.
       target.isElsewhere = sleeps;
       const clients = [slowGenerator];
       const loop = new OpenLoop({
@@ -120,6 +121,8 @@ describe("open loop", () => {
       });
       await time.runUntil(loop.run());
       const { perOperation } = recorder.finish(time.now());
+      // `workLateness` is the part of the send delay that the generator's own work caused,
+      // excluding late timers.
       const lateness = loop.workLateness.valueAtPercentile(99);
       expect(lateness).toBeGreaterThan(0.5 * perOperation[0]!.response!.p99);
     },

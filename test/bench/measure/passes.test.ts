@@ -92,6 +92,7 @@ describe("batches", () => {
     const fill = { workload: createWorkload("fillbatch", 1_000_000), clients: 1, batchSize: 100 };
     const common = { ...createPassOptions(time, engine, 1_000_000), maxSeconds: 0.2 };
     const outcome = await time.runUntil(runBatchPass({ ...common, ...fill }));
+    // `cutShortOf` is the planned number of operations, if the time limit ended the pass early.
     expect(outcome.cutShortOf).toBe(1_000_000);
     expect(outcome.partial).toBe(false);
     expect(outcome.operations).toBeGreaterThan(100_000);
@@ -165,17 +166,18 @@ describe("reads with a concurrent writer", () => {
       ...createPassOptions(time, map.asEngine(), 5000),
       workload: createWorkload("readwhilewriting", 500),
       phase: "run" as const,
+      // The load model.
       offer: { kind: "closed" as const },
       clients: 1,
       operations: 5000,
       warmupOperations: 0,
       notFoundFails: false,
     };
-    return { time, did: callCounts, readers, writer: createWorkload("overwrite", 500) };
+    return { time, callCounts, readers, writer: createWorkload("overwrite", 500) };
   }
 
   test.each([false, true])("only the reads are counted (promises: %s)", async (promises) => {
-    const { time, did: callCounts, readers, writer } = setUp(promises, 5000);
+    const { time, callCounts, readers, writer } = setUp(promises, 5000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, undefined));
     expect(callCounts.get).toBe(5000);
     expect(outcome.operations).toBe(5000);
@@ -190,7 +192,7 @@ describe("reads with a concurrent writer", () => {
   });
 
   test("the writer keeps to its rate limit", async () => {
-    const { time, did: callCounts, readers, writer } = setUp(false, 20_000);
+    const { time, callCounts, readers, writer } = setUp(false, 20_000);
     const outcome = await time.runUntil(runWithConcurrentWriter(readers, writer, 1000));
     const expected = (outcome.elapsedNs / 1e9) * 1000;
     expect(callCounts.put / expected).toBeGreaterThan(0.8);

@@ -46,6 +46,7 @@ const options = { records: 100, operations: 4000, valueBytes: 10, seed: 1, clien
 const phase: Omit<RunOptions, "engine" | "clock" | "timer" | "signal"> = {
   workload: createWorkloadByName("workloadc", { ...options, properties: {} }),
   phase: "run",
+  // The load model.
   offer: { kind: "closed" },
   clients: 8,
   operations: 4000,
@@ -117,7 +118,7 @@ describe.each(MEASUREMENTS)("%s", (_, isAsync, start) => {
   });
 });
 
-describe("a pause that is still waiting", () => {
+describe("a pause that has not taken effect yet, because it is waiting", () => {
   test.each([
     ["for the next event-loop tick", 0],
     ["for a request", 1],

@@ -22,6 +22,7 @@ interface OptionOverrides extends Partial<RunOptions> {
 function createRunOptions(time: VirtualTime, overrides: OptionOverrides): RunOptions {
   return {
     phase: "run",
+    // The load model.
     offer: { kind: "closed" },
     clients: 1,
     operations: 1000,
@@ -251,6 +252,7 @@ describe("a phase", () => {
     expect(run.operations).toBeGreaterThan(1950);
     expect(run.operations).toBeLessThan(2150);
     expect(run.partial).toBe(false);
+    // `cutShortOf` is the planned number of operations, if the time limit ended the run early.
     expect(run.cutShortOf, "only a duration was requested, not an operation count").toBeUndefined();
     expect(run.intervals.length).toBeGreaterThanOrEqual(2);
   });

@@ -59,7 +59,7 @@ test("omits a metric that one node is missing, and all costs if a node has exite
   expect(new ProcessCosts(nodes).end()).toBeUndefined();
 });
 
-test("a row has the costs of the processes that were assigned to its Watch", () => {
+test("the costs of a run are those of the processes that its Watch monitors", () => {
   const { nodes, spend } = createTwoNodes();
   const watch = new Watch(new VirtualTime(), new FakeProcessCounters());
   watch.processes = nodes;

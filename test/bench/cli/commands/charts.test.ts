@@ -95,7 +95,7 @@ test("an unusable point is marked in the SVG and the CSV, for affected metrics o
   expect((await writeCharts(rows, "--figure", "ops"))("sweep-1-ops.csv")).not.toContain("behind");
 });
 
-test("without a sweep a metric is drawn as bars, and unusable ones are marked", async () => {
+test("without a sweep a metric is drawn as bars, and unusable bars are marked", async () => {
   const blind = makeRow({ engine: "blind", over: { incomparable: "it found 0 keys" } });
   const read = await writeCharts([makeRow(), blind], "--figure", "p99", "--width", "178mm");
   expect(read("set-1-bars-p99.svg")).toContain("blind (not comparable)");

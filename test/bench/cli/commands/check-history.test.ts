@@ -27,7 +27,7 @@ const buildReadAfterWrite = (value: string) => `
 const FLAGS = ["--model", "register", "--format", "edn"];
 
 describe("check-history", () => {
-  test("prints a JSON document for one file, and exits with 0 or 1 by verdict", async () => {
+  test("prints JSON for one file, and exits with 0 if it is linearizable, else 1", async () => {
     const good = await cli(
       "check-history",
       file("good.edn", buildReadAfterWrite("1")),

@@ -120,8 +120,8 @@ describe("the example engine of the documentation", () => {
 });
 
 /**
- * The broken engines, each with the rule that it violates (see docs/own-engine.md) and the name
- * prefix of the cases that must fail.
+ * The broken engines, each with the rule that it violates and the name prefix of the cases that
+ * must fail. engines/engine.ts defines the rules: R1 covers key order, and R6 durability.
  */
 const BROKEN = [
   { name: "broken-delete", rule: "R6", failing: "reopen: deletes stay" },
@@ -132,7 +132,7 @@ const BROKEN = [
 ] as const;
 
 describe("a broken engine", () => {
-  test("is listed in BROKEN for every broken-* fixture", () => {
+  test("is listed in BROKEN if its fixture file is named broken-*", () => {
     const names = fs
       .readdirSync(path.dirname(getFixturePath("base")))
       .filter((one) => /^broken-/.test(one));
@@ -167,7 +167,7 @@ describe("a broken engine", () => {
     },
   );
 
-  test("is reported with the rule, the claim, the observation and a repro command", async () => {
+  test("is reported with the rule, its declared support, the evidence and a repro", async () => {
     const { exit, out } = await conformInChildProcess([
       getFixturePath("broken-level"),
       "--filter",
@@ -246,6 +246,7 @@ function writeUserModule(name: string, text: string): string {
 }
 
 describe("a compaction policy", () => {
+  // A policy's `plan` picks the next compaction, and its `runs` limits the number of sorted runs.
   const policy = (name: string, plan: string): string => {
     return writeUserModule(
       `${name}.mjs`,
@@ -316,33 +317,35 @@ describe("invalid usage", () => {
     const late =
       "setTimeout(() => { throw new Error('late'); }, 0);\n" +
       "await new Promise((resolve) => setTimeout(resolve, 60_000));\n";
-    const [throws, wrong, dies, ends, none, other, many] = await Promise.all([
-      conform([writeUserModule("throws.mjs", "throw new Error('not today');")]),
-      conform([writeUserModule("wrong.mjs", "export const a = 1;\nexport const = 2;\n")]),
-      conform([writeUserModule("late.mjs", late)]),
-      conform([writeUserModule("ends.mjs", "process.exit(3);")]),
-      conform([writeUserModule("none.mjs", "export const engine = { name: 'x' };")]),
-      conform([writeUserModule("other.mjs", "export const other = 1;")]),
-      conform([
-        writeUserModule("many.mjs", "export const policy = { name: 'x', runs: 21, plan() {} };"),
-      ]),
-    ]);
-    for (const one of [throws, wrong, dies, ends]) expect(one).toMatchObject({ exit: 70, out: "" });
+    const [throws, badSyntax, throwsLate, exits, incomplete, noExport, tooManyRuns] =
+      await Promise.all([
+        conform([writeUserModule("throws.mjs", "throw new Error('not today');")]),
+        conform([writeUserModule("wrong.mjs", "export const a = 1;\nexport const = 2;\n")]),
+        conform([writeUserModule("late.mjs", late)]),
+        conform([writeUserModule("ends.mjs", "process.exit(3);")]),
+        conform([writeUserModule("none.mjs", "export const engine = { name: 'x' };")]),
+        conform([writeUserModule("other.mjs", "export const other = 1;")]),
+        conform([
+          writeUserModule("many.mjs", "export const policy = { name: 'x', runs: 21, plan() {} };"),
+        ]),
+      ]);
+    for (const result of [throws, badSyntax, throwsLate, exits])
+      expect(result).toMatchObject({ exit: 70, out: "" });
     expect(throws.err).toMatch(/ENGINE_UNAVAILABLE: cannot load .*throws\.mjs: .*not today/);
     expect(throws.err).toMatch(/ \(at \/.*throws\.mjs:1:7\)\n$/);
-    expect(wrong.err).toMatch(
+    expect(badSyntax.err).toMatch(
       /cannot load .*wrong\.mjs: Unexpected token '='; .* \(at \/.*wrong\.mjs:2:14\)\n$/,
     );
-    expect(dies.err).toMatch(
+    expect(throwsLate.err).toMatch(
       /cannot load .*late\.mjs: .*Error: late; .* \(at \/.*late\.mjs:1:26\)\n$/,
     );
-    expect(ends.err).toContain("the process ended (exit code 3)");
-    expect(none.exit).toBe(64);
-    expect(none.err).toContain("`description` is missing");
-    expect(other.exit).toBe(64);
-    expect(other.err).toContain("neither an EngineModule as `engine` nor a CompactionPolicy as");
-    expect(many.exit).toBe(64);
-    expect(many.err).toContain("`runs` must be an integer from 1 to 20");
+    expect(exits.err).toContain("the process ended (exit code 3)");
+    expect(incomplete.exit).toBe(64);
+    expect(incomplete.err).toContain("`description` is missing");
+    expect(noExport.exit).toBe(64);
+    expect(noExport.err).toContain("neither an EngineModule as `engine` nor a CompactionPolicy as");
+    expect(tooManyRuns.exit).toBe(64);
+    expect(tooManyRuns.err).toContain("`runs` must be an integer from 1 to 20");
   });
 });
 

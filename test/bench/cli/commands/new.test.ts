@@ -1,5 +1,6 @@
-// Tests the files that `ringbench new` generates, and the inputs that it rejects.
-// test/starters.test.ts installs and runs the generated projects.
+// Tests the files that `ringbench new` generates, and the inputs that it rejects. `new engine`
+// creates a starter project for a storage engine, and `new gate` adds a performance regression
+// check to a repository. test/starters.test.ts installs and runs the generated projects.
 
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";

@@ -40,10 +40,18 @@ function flipBit(file: string, offset: number): void {
 
 interface RepairDocument {
   readonly out?: string;
+  /** How much of the data was recovered: "all", "part" or "nothing". */
   readonly saved: string;
   readonly recordsSaved: number;
   readonly stores: { dir: string; engine: string }[];
-  readonly lost: { file: string; offset: number; keys: string[]; from?: string; to?: string }[];
+  /** The unreadable parts, each with its lost keys or with the key range `from` to `to`. */
+  readonly lost: {
+    file: string;
+    offset: number;
+    keys: string[];
+    from?: string;
+    to?: string;
+  }[];
   readonly notes: { file: string; message: string }[];
 }
 
@@ -207,12 +215,13 @@ describe("repair of a cluster folder", () => {
     expect(fs.readFileSync(path.join(out, "RING"))).toEqual(
       fs.readFileSync(path.join(dir, "RING")),
     );
+    // A node that starts without its EPOCHS file rebuilds the keyspace from its peers.
     const getEpochsPath = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
     expect(fs.existsSync(getEpochsPath("n1"))).toBe(false);
     expect(fs.existsSync(getEpochsPath("n2"))).toBe(true);
     // If only the store were repaired, the node's other files would not record the loss.
-    const alone = await cli("repair", data, "--out", path.join(root, "alone"));
-    expect(alone.out).toContain("repair the node's folder instead");
+    const storeOnly = await cli("repair", data, "--out", path.join(root, "alone"));
+    expect(storeOnly.out).toContain("repair the node's folder instead");
     const store = ["--engine", "lsm", "--nodes", "3", "--n", "3", "--dir", out];
     const counts = ["-p", "recordcount=50", "-p", "operationcount=50"];
     const run = await cli("ycsb", "run", ...store, "--preset", "workloada", ...counts);
@@ -262,6 +271,7 @@ test("a cluster of processes restarts after repair regenerates its damaged metad
     expect(exit).toBe(1);
     const { problems } = JSON.parse(out) as { problems: { file: string; cure: string }[] };
     expect(problems.map(({ file }) => file)).toEqual(damaged);
+    // `cure` is the suggested fix.
     expect(problems[0]!.cure).toContain("ringbench repair");
   }
 

@@ -6,9 +6,20 @@ import { describe, expect, test } from "vitest";
 import { formatIndexes, parseIndexes } from "../../../../bench/spec/numbers.ts";
 import { cli, cliAs } from "../run-cli.ts";
 
+// Tests `ringbench sim`, the deterministic cluster simulation. In its JSON document:
+// - `figures` holds the metrics: `checked` counts the checks by checker (the checker "answers"
+//   validates the replies to clients), and `marks` counts how often each coverage probe was hit;
+// - `envelope` is the fault budget of the scenario, and `used` is how much of it was spent;
+// - `shrunk` is the minimised failing case, with `faults` of the original `ofFaults` faults, and
+//   `operations` of the original `ofOperations` operations.
+// `--plant` enables a deliberate bug, which the checkers must catch. A ledger is a file that
+// records the seeds that have been run.
 const SHORT = ["--minutes", "0.1"];
 const REGISTER = ["sim", "--scenario", "register"];
-/** Arguments for a planted bug that this seed exposes within a few operations. */
+/**
+ * Arguments for a planted bug (quorums too small to overlap) that this seed exposes within a few
+ * operations.
+ */
 const PLANTED = [...REGISTER, "--seed", "2", "--plant", "small-quorum", ...SHORT];
 
 describe("sim", () => {
@@ -45,7 +56,7 @@ describe("sim", () => {
     const { exit, out, err } = await cli(...PLANTED, "--shrink", "10", "--json");
     expect(exit).toBe(1);
     expect(err).toContain("seed 2: linearizability found a violation");
-    expect(err).toMatch(/seed 2: linearizability with \d+ faults and \d+ operations .*run 10 of/);
+    expect(err).toMatch(/seed 2: linearizability with \d+ faults? and \d+ operations? .*run 10 of/);
     const { figures, planted } = JSON.parse(out);
     expect(planted).toBe("small-quorum");
     expect(figures.runSeconds).toBeLessThan(figures.realSeconds);
@@ -112,7 +123,7 @@ describe("sim", () => {
     expect(both.digest).not.toBe(viaFirstSeed.digest);
   });
 
-  test("counts violations of unclaimed session guarantees, and shows the faults used", async () => {
+  test("counts violations of unpromised session guarantees, and shows the faults", async () => {
     const flags = ["sim", "--scenario", "lost-actor-state", "--seeds", "2", ...SHORT];
     const { envelope, used, figures } = JSON.parse((await cli(...flags, "--json")).out);
     expect(envelope).toMatchObject({ durability: "group", diskLossesBetweenRepairs: 1 });
@@ -133,9 +144,11 @@ describe("sim", () => {
     const { exit, out } = await cli("sim", "--scenario", "sibling-explosion", "--json");
     expect(exit).toBe(0);
     const { figures } = JSON.parse(out);
+    // Each put adds one number to a set, and `numbers` counts those that survive in the siblings.
     expect(figures.dvv).toEqual({ puts: 99, siblings: 2, numbers: 99 });
     expect(figures["vector-clock"].siblings).toBe(99);
     expect(figures.lostUpdates).toBeUndefined();
+    // The CAP scenario partitions the cluster, and counts the requests sent ("asked") and answered.
     const cap = (await cli("sim", "--scenario", "cap", ...SHORT)).out;
     expect(cap).toMatch(/^cp minority asked \d+, answered 0, availability 0$/m);
     expect(cap).toMatch(/^ap {10}reads \d+, .*, staleReadFraction 0\.\d{4}$/m);
@@ -247,6 +260,7 @@ describe("index lists, ledgers and reports of sim", () => {
     expect(operations).toBeGreaterThan(requested / 2);
     expect(operations).toBeLessThanOrEqual(requested);
     expect(intervals.length).toBeGreaterThan(5);
+    // "plan" events are steps of a ring change, and "pull" events are transfers of key ranges.
     const kinds = new Set(events.map(({ kind }: { readonly kind: string }) => kind.split(" ")[0]));
     expect([...kinds]).toEqual(expect.arrayContaining(["fault", "plan", "pull"]));
     fs.rmSync(dir, { recursive: true });

@@ -10,7 +10,7 @@ import { cli, cliWith } from "../run-cli.ts";
 
 afterEach(() => void vi.restoreAllMocks());
 
-test("start reports workloads A to F in alphabetical order, then every R and W", async () => {
+test("start reports YCSB workloads A to F in order, then each quorum pair R and W", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-start-"));
   repeatFirstTrials();
   try {
@@ -63,6 +63,7 @@ test("start reports workloads A to F in alphabetical order, then every R and W",
     expect(page).toContain("Only memory was measured.");
     expect(config.benchmarks).toEqual(letters.map((letter) => `workload${letter}`));
     expect((config.runningOrder as string[])[0]).toBe("workloadc");
+    // `choices` holds the engine recommendation for each workload.
     expect(Object.keys(choices!)).toEqual(config.benchmarks);
     for (const { answer, rows } of Object.values(choices!)) {
       expect(answer.engines).toEqual([rows[0]!.engine]);

@@ -59,9 +59,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(await cli(...clear!.split(" "))).toEqual(removed);
       const notFound = { exit: 0, out: `${address}: ringbench:ycsb does not exist\n` };
       expect(await cli(...clear!.split(" "))).toMatchObject(notFound);
-      const { gone } = await watchListener(Number(new URL(address).port));
+      const { gone: listenerClosed } = await watchListener(Number(new URL(address).port));
       expect(await interrupt()).toEqual({ exit: 0, err: "ringbench: stopping the servers\n" });
-      await gone;
+      await listenerClosed;
       expect(fs.readdirSync(dir)).toEqual([]);
     });
 
@@ -121,14 +121,14 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("kill and restart stop and start a server, and `stores up` reports both", async () => {
       const { address, interrupt } = await startStores("redis", "--replicas", "1");
-      const copies = async () => {
+      const countCopies = async () => {
         const store = await connect(address);
         await store.close();
         return store.copies;
       };
-      expect(await copies()).toBe(2);
+      expect(await countCopies()).toBe(2);
       expect(await sendCommand("kill", "redis-2")).toEqual(toSuccess("redis-2 was killed"));
-      await vi.waitFor(async () => expect(await copies()).toBe(1), { timeout: 600_000 });
+      await vi.waitFor(async () => expect(await countCopies()).toBe(1), { timeout: 600_000 });
       const restart = `stores restart redis-2 --dir ${data()}`;
       for (const action of ["kill", "pause", "resume"]) {
         expect(await sendCommand(action, "redis-2")).toMatchObject(rejected(64, restart));
@@ -136,7 +136,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(await sendCommand("restart", "redis-2")).toEqual(
         toSuccess("redis-2 is running again"),
       );
-      await vi.waitFor(async () => expect(await copies()).toBe(2), { timeout: 600_000 });
+      await vi.waitFor(async () => expect(await countCopies()).toBe(2), { timeout: 600_000 });
       const lines = ["redis-2 was killed", "redis-2 is running again", "stopping the servers"];
       const err = lines.map((line) => `ringbench: ${line}\n`).join("");
       expect(await interrupt()).toEqual({ exit: 0, err });

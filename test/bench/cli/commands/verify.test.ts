@@ -48,7 +48,13 @@ interface VerifyDocument {
   readonly recordsChecked: number;
   readonly bytesChecked: number;
   readonly liveRecords?: number;
-  readonly problems: { file: string; offset: number; message: string; cure: string }[];
+  /** The damage that was found. `cure` is the suggested fix. */
+  readonly problems: {
+    file: string;
+    offset: number;
+    message: string;
+    cure: string;
+  }[];
   readonly notes: { file: string; message: string }[];
 }
 

@@ -65,7 +65,7 @@ describe("on a terminal", () => {
     expect(screen()).toEqual(["lsm 1,234 50.0 ops/s"]);
   });
 
-  test("concurrent phases each get the bar for a second, and end with their own labels", () => {
+  test("concurrent phases take turns on the bar each second, and keep their labels", () => {
     const { screen, begin, wait } = setUp();
     const [a, b] = [begin("a"), begin("b")];
     b.update(HALF);

@@ -10,6 +10,9 @@ import type { Choice } from "../../../../../reports/model/choice.ts";
 import { makeRow } from "../../../../reports/fixture.ts";
 import { parseChooseArgs } from "./parse-choose-args.ts";
 
+// A question is one configuration for which `choose` recommends an engine. Its `factors` are the
+// values of the swept flags, and its `Choice` is the stored answer, in which `starts` counts the
+// trials.
 const parseQuestions = (...args: string[]) => parseChooseArgs(args, "results");
 
 test("lists expand to all combinations, except for --need, --engines and --memory", () => {
@@ -22,14 +25,14 @@ test("lists expand to all combinations, except for --need, --engines and --memor
     "--memory",
     "1GB,2GB",
   ];
-  const asked = parseQuestions(...sweptArgs, ...sharedArgs);
-  expect(asked.map(({ factors }) => factors)).toEqual([
+  const questions = parseQuestions(...sweptArgs, ...sharedArgs);
+  expect(questions.map(({ factors }) => factors)).toEqual([
     { value: "400", clients: "1" },
     { value: "400", clients: "16" },
     { value: "4KiB", clients: "1" },
     { value: "4KiB", clients: "16" },
   ]);
-  const { run, workload, requirements, engines, bounds } = asked[3]!;
+  const { run, workload, requirements, engines, bounds } = questions[3]!;
   expect([run.load.clients, workload.valueBytes]).toEqual([16, 4096]);
   expect([requirements, engines, bounds].map(({ length }) => length)).toEqual([2, 2, 2]);
   expect(parseQuestions().map(({ factors }) => factors)).toEqual([{}]);

@@ -1,4 +1,5 @@
-// Dry runs and exit codes of `choose` and `start`, on a fake executor.
+// Tests the dry runs and exit codes of the `choose` and `start` commands. A fake executor returns
+// made-up measurements instead of running trials.
 
 import fs from "node:fs";
 import path from "node:path";

@@ -15,7 +15,10 @@ const GIB = 2 ** 30;
 
 afterEach(() => void vi.restoreAllMocks());
 
-/** Parses the arguments of `choose` on a mocked machine with 10 GiB of free disk space. */
+/**
+ * Parses the arguments of `choose` into a question (one configuration to measure), on a mocked
+ * machine with 10 GiB of free disk space.
+ */
 function parseQuestion(...args: string[]) {
   vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: 10, bsize: GIB } as fs.StatsFs);
   vi.spyOn(os, "totalmem").mockReturnValue(16 * GIB);
@@ -46,7 +49,7 @@ test.each([
   expect(() => parseQuestion("--data", "16GB", "--scale-to", "1GB", ...args)).toThrow(advice);
 });
 
-test("profiles that would fill the disk are rejected, with the number that would fit", () => {
+test("too many tuning profiles for the disk are rejected, with the number that fit", () => {
   expect(() => checkDisk(parseQuestion("--data", "1GB"), 9, true)).toThrow(
     "3 of the profiles would",
   );
@@ -72,7 +75,7 @@ function createMeasurement(
 const formatGrowthRow = (choice: Choice) =>
   buildGrowthTable(choice)!.cells[1]!.join().replaceAll("\u202f", " ");
 
-test("growth is a range of slopes between two sizes, used to extrapolate a scaled run", () => {
+test("growth per GiB is a range measured at two sizes, and extrapolates a scaled run", () => {
   const fullSize = createMeasurement(3, [2048, 2038, 2058], [90, 90, 90]);
   const growth = estimateGrowth(
     createMeasurement(1, [1024, 1024, 1024], [100, 100, 100]),

@@ -115,9 +115,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("`engines` starts a server and measures it alongside the engines", async () => {
-      const asked = ["--suite", "ycsb", "--benchmarks", "workloadc", "--engines", "null"];
+      const args = ["--suite", "ycsb", "--benchmarks", "workloadc", "--engines", "null"];
       const size = ["--records", "10", "--operations", "20", "--dir", path.join(dir, "beside")];
-      const { out } = await cli("engines", ...asked, ...size, "--store", "redis", "--json");
+      const { out } = await cli("engines", ...args, ...size, "--store", "redis", "--json");
       const rows: { engine: string; errors: number }[] = JSON.parse(out).rows;
       expect(rows.map(({ engine, errors }) => [engine, errors])).toEqual([
         ...[["null", 0] as const, ["redis", 0] as const],
@@ -128,8 +128,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     test("`ycsb run` starts and loads a server per durability, also when rerun", async () => {
       const out = path.join(dir, "ycsb");
       const size = ["-p", "recordcount=50", "-p", "operationcount=100"];
-      const asked = ["--store", "redis", "--preset", "workloadc", "--durability", "os,group"];
-      const ran = await cli("ycsb", "run", ...asked, ...size, "--out", out, "--json");
+      const args = ["--store", "redis", "--preset", "workloadc", "--durability", "os,group"];
+      const ran = await cli("ycsb", "run", ...args, ...size, "--out", out, "--json");
       const again = await cli("run", out, "--out", path.join(dir, "again"), "--json");
       for (const { out, err } of [ran, again]) {
         const rows: Row[] = JSON.parse(out || err).rows;
@@ -154,8 +154,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("a server with another durability is skipped, with a suggested flag", async () => {
-      const asked = ["--store", servers.address, "--engines", "lmdb", "--durability", "memory"];
-      const { exit, err } = await cli("choose", ...asked, "--dir", path.join(dir, "data"));
+      const args = ["--store", servers.address, "--engines", "lmdb", "--durability", "memory"];
+      const { exit, err } = await cli("choose", ...args, "--dir", path.join(dir, "data"));
       expect({ exit, err }).toEqual({ exit: 2, err: expect.stringContaining("--durability os") });
     });
   },

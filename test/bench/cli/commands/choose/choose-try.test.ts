@@ -10,6 +10,8 @@ import { repeatFirstTrials } from "../../../../support/repeated-trials.ts";
 import { newDir } from "../../new-dir.ts";
 import { cli, cliWith } from "../../run-cli.ts";
 
+// `choose --try` measures an engine's profiles (predefined sets of settings) against its current
+// settings.
 afterEach(() => void vi.restoreAllMocks());
 
 const SMALL = ["--reads", "100%", "--data", "100kB", "--seconds", "1"];
@@ -43,7 +45,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   repeatFirstTrials();
   const args = ["--engines", engine, "--try", "--keep", keep, "--out", out, "--json"];
   const run = await cli("choose", ...SMALL, ...args);
-  // The stores of the confirmation run are not kept.
+  // The stores of the confirmation run (named "proof" in the output) are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
   expect(run.err).toMatch(/2 profiles and a confirmation run: about .*proof: loading 2 of 2/s);
   const answer = JSON.parse(run.out);

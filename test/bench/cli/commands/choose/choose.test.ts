@@ -25,6 +25,7 @@ test("choose prints its answer as one JSON document, and saves it in the report"
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 1 store") });
   const choice = choiceSchema.parse(JSON.parse(run.out));
   expect(choice.answer.engines).toEqual(["lmdb"]);
+  // `starts` is the number of trials, and `harness` holds the overhead of the benchmark itself.
   expect(choice.starts).toBeGreaterThanOrEqual(4);
   const [row] = choice.rows;
   expect(row!.opsPerSec).toBeGreaterThan(0);
@@ -75,14 +76,14 @@ test("Ctrl-C during loading stops choose immediately and removes its data", asyn
     if (text.includes("loading")) child.kill("SIGINT");
   });
   const [code] = await once(child, "exit");
-  expect({ code, said: stderr }).toEqual({
+  expect({ code, stderr }).toEqual({
     code: 130,
-    said: expect.stringContaining("no recommendation"),
+    stderr: expect.stringContaining("no recommendation"),
   });
   expect(fs.existsSync(path.join(dir, "data"))).toBe(false);
 });
 
-test("a saved question can be modified by flags, and rerun with choose or run", async () => {
+test("options saved by --save can be overridden, and rerun with choose or run", async () => {
   const file = path.join(dir, "question.yaml");
   const args = ["--reads", "90%", "--data", "900TB", "--engines", "lsm,lmdb", "--save", file];
   expect((await cli("choose", ...args, ...dataDirArgs)).err).toContain("2 engines need");
@@ -100,7 +101,7 @@ test("a saved question can be modified by flags, and rerun with choose or run", 
   expect({ exit, err }).toEqual({ exit: 64, err: expect.stringContaining("reads") });
 });
 
-test("--save does not overwrite a file that is not a saved question", async () => {
+test("--save does not overwrite a file that it did not write", async () => {
   const file = path.join(dir, "mine.txt");
   fs.writeFileSync(file, "mine");
   const { exit, err } = await cli("choose", "--save", file, ...dataDirArgs);

@@ -1,4 +1,5 @@
-// Parses the arguments of `choose` as the command does, without running it.
+// Parses the arguments of `choose` as the command does, without running it. Each `Question` is one
+// configuration (workload, requirements and engines) for which `choose` recommends an engine.
 
 import { createChooseCommand } from "../../../../../bench/cli/commands/choose/command.ts";
 import { createProcessContext } from "../../../../../bench/cli/context.ts";

@@ -80,8 +80,8 @@ describe("a cluster of processes", () => {
     const { out } = await cli("cluster", "start", id, "--dir", dir, "--json");
     expect(JSON.parse(out)).toMatchObject({ id, address });
     await vi.waitFor(async () => expect(await isUp()).toBe(true), POLLING);
-    const back = await cli("get", "a", "--cluster", address, "--consistency", "ALL");
-    expect(back).toMatchObject({ out: "1\n" });
+    const readAfterRestart = await cli("get", "a", "--cluster", address, "--consistency", "ALL");
+    expect(readAfterRestart).toMatchObject({ out: "1\n" });
   });
 
   test("fails no request when a node dies during a run, and the report shows it", async () => {

@@ -78,7 +78,7 @@ test("flags that have no effect and unknown faults are rejected", async () => {
   expect(other.err).toContain("--case requires --suite faults");
 });
 
-/** Runs the fault "cut file" on the `lsm` engine. */
+/** Runs the fault "cut file", which truncates a file of the store, on the `lsm` engine. */
 function runCutFileFault(...args: string[]) {
   const suite = ["engines", "--suite", "faults", "--engines", "lsm", "--dir", root];
   return cli(...suite, "--benchmarks", "cut file", ...args);
@@ -109,7 +109,9 @@ test("an out-of-range --case is rejected with the number of cases", async () => 
 });
 
 test("a fault without any checkable case exits with 2 instead of passing", () => {
-  // The only file that changes is the log, which is open.
+  // The fault "older file" replaces a file with an earlier version of itself. In this engine only
+  // the open log changes, and an earlier version of it looks like an intact store, so there are no
+  // cases.
   const suite = ["engines", "--suite", "faults", "--engines", TINY, "--dir", root];
   for (const args of [[], ["--case", "0"]]) {
     const { exit, out } = runProgram(root, ...suite, "--benchmarks", "older file", ...args);

@@ -1,5 +1,6 @@
-// Tests that `engines --out DIR` resumes an interrupted comparison, and that `--dry-run` only
-// prints the plan.
+// Tests that `engines --out DIR` resumes an interrupted comparison of engines, and that `--dry-run`
+// only prints the plan. A trial runs all benchmarks once on one store; the tests identify it as
+// "<engine> <repeat number>".
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -31,8 +32,8 @@ const listNames = (rows: readonly Row[]) => {
 };
 
 /**
- * Runs `runEngines` on a fake executor, and sends Ctrl-C during each run that the predicate
- * selects.
+ * Runs the `engines` command on a fake executor, and sends Ctrl-C during each run that the
+ * predicate selects.
  */
 async function runEngines(
   args: readonly string[],

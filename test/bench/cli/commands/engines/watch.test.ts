@@ -45,6 +45,7 @@ function createState(overrides: Partial<LiveState> = {}): LiveState {
     },
     statsAgeMs: 400,
     previousStats: { cacheHits: 100, cacheMisses: 100 },
+    // `work` lists the background jobs in progress, and `ended` counts the finished jobs by kind.
     work: [{ kind: "compaction", detail: "4 files\u001b[2J", ms: 1200 }],
     ended: new Map([
       ["flush", 12],

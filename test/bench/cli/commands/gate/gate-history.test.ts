@@ -1,4 +1,5 @@
-// Tests `ringbench gate history` on result files, as a CI job would call it.
+// Tests `ringbench gate history` on result files, as a CI job would call it. The command detects
+// change points in a series of results; `--otava` makes it follow the algorithm of Apache Otava.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";

@@ -1,4 +1,5 @@
-// Tests `ringbench gate` on result files, as a CI job would call it.
+// Tests `ringbench gate`, the performance regression check, on result files, as a CI job would call
+// it. "Base" is the result before a change, and "head" the result after it.
 
 import fs from "node:fs";
 import os from "node:os";

@@ -1,4 +1,7 @@
 // Tests `ringbench quorum --predict`: its JSON document, its table, and the inputs that it rejects.
+// The prediction uses the WARS model of Probabilistically Bounded Staleness (PBS), whose four legs
+// are the one-way latencies of a write (W), its acknowledgement (A), a read (R) and its response
+// (S). "lnkd-ssd" and "lnkd-disk" are the PBS paper's fits of LinkedIn's latencies.
 
 import fs from "node:fs";
 import os from "node:os";

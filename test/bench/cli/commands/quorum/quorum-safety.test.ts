@@ -1,4 +1,8 @@
-// `quorum` and `run` must not make a setting look safer than it is.
+// Tests that the `quorum` and `run` commands never make a consistency setting look safer than it
+// is. `--survive` names the loss of nodes or data centres that a setting must tolerate. In the
+// output, `advice` is the recommended setting, `durableAdvice` the cheapest setting that keeps
+// acknowledged writes through that loss, and `answer.about` the sentences that explain the
+// recommendation.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -73,6 +77,7 @@ describe("over a slow WAN link", () => {
     const [{ staleForMs, staleReadFraction, pacedRun, availability }] = rows;
     expect(staleForMs?.max).toBeGreaterThan(0.85 * wanMs);
     expect(staleForMs.max).toBeLessThan(1.15 * wanMs);
+    // In the paced run, clients pause between requests, so that the run spans 10 WAN round trips.
     expect(pacedRun.elapsedMs).toBeGreaterThan(19 * wanMs);
     expect(staleReadFraction).toBeGreaterThan(0.5);
     expect(availability).toBe(1);
@@ -109,7 +114,7 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
   const LOSS = [...THREE_CENTRES, "--wan", "20ms", "--survive", "dc=1", ...SMALL];
   const CHEAPEST = { r: 1, w: 3, readLevel: "LOCAL_ONE", writeLevel: "THREE" };
 
-  test("the answer warns that they can be lost, and names the cheapest safe setting", async () => {
+  test("can be lost, so the answer warns and names the cheapest safe setting", async () => {
     const { exit, advice, answer, durable, durableAdvice } = await runQuorum(
       ...[...LOSS, "--read-p99", "20"],
     );
@@ -207,7 +212,7 @@ describe("warnings about data centres", () => {
   });
 });
 
-describe("the recommendation of an experiment takes PR and PW into account", () => {
+describe("an experiment's recommendation considers the primary quorums PR and PW", () => {
   test.each([
     ["sloppy", { r: 2, w: 2, pr: 2, pw: [1, 2] }, "pw2"],
     ["strict", { r: 1, w: 1, pr: 2, pw: [1, 2] }, "pw2"],

@@ -1,5 +1,7 @@
 // Tests `ringbench quorum`: its JSON document, its table and recommendation, its report, and the
-// inputs that it rejects.
+// inputs that it rejects. In the document, `advice` is the recommended setting, `nearest` the
+// closest setting if none qualifies, and `leftOut` lists the skipped levels. A row's `withLoss` is
+// measured while the nodes or data centres in `withLoss.of` are cut off.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -130,13 +132,13 @@ describe("a sweep over quorums", () => {
     expect([answer.text, ...answer.about].join(" ")).toMatch(
       /^Recommended: QUORUM\. .* R=5 .* W=5 of N=9 .* Guaranteed: .*any data cent/,
     );
-    const mixed = rows.find(({ readLevel: read, writeLevel: write }: QuorumRow) => {
+    const localReadRow = rows.find(({ readLevel: read, writeLevel: write }: QuorumRow) => {
       return read === "LOCAL_QUORUM" && write === "QUORUM";
     });
-    expect(mixed).toMatchObject({ promisesFresh: false, staleReadFraction: 0 });
-    expect(mixed.withLoss.of).toEqual(["c"]);
-    expect(mixed.withLoss.staleReadFraction).toBeGreaterThan(0.05);
-    expect(mixed.withLoss.staleForMs.max).toBeGreaterThan(100);
+    expect(localReadRow).toMatchObject({ promisesFresh: false, staleReadFraction: 0 });
+    expect(localReadRow.withLoss.of).toEqual(["c"]);
+    expect(localReadRow.withLoss.staleReadFraction).toBeGreaterThan(0.05);
+    expect(localReadRow.withLoss.staleForMs.max).toBeGreaterThan(100);
     // Levels that fail when a data centre is lost cannot be recommended, nor can pairs that wait
     // for more replicas than QUORUM, so they are not measured.
     expect(rows.length).toBeLessThan(6);

@@ -1,4 +1,6 @@
-// Tests the claims of an experiment file end to end, from the command line to the exit code.
+// Tests the claims of an experiment file end to end, from the command line to the exit code. A
+// claim is an assertion about the results: "r=2 staleReads < 1 %" selects the rows with R = 2 and
+// bounds a metric, and "safe p99 > fast" compares a metric between two named settings.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -69,7 +71,7 @@ test("`run` and `report` evaluate the claims, and set the exit code accordingly"
   expect(junit).toContain('tests="1" failures="1"');
 });
 
-test("`as` aliases name entries in rows and claims, and keep equal entries distinct", async () => {
+test("`as` aliases label settings in rows and claims, and keep equal ones distinct", async () => {
   const file = path.join(dir, "names.yaml");
   const lines = [
     "target: sim",
@@ -107,7 +109,7 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
   // The factor is read from a file, because a rerun would reject a modified module.
   const factorFile = path.join(dir, "counted.txt");
   const setWriteFactor = (factor: number) => fs.writeFileSync(factorFile, String(factor));
-  const stats = `{ async open(options) {
+  const overrides = `{ async open(options) {
     const { readFileSync } = process.getBuiltinModule("fs");
     const factor = Number(readFileSync(${JSON.stringify(factorFile)}, "utf8"));
     const engine = await memoryModule.open(options);
@@ -120,7 +122,7 @@ test("`run RESULT` detects that an engine writes 30 % more than before", async (
     return engine;
   } }`;
   const file = path.join(dir, "writes.yaml");
-  const engine = writeEngineVariant(dir, "writes", stats);
+  const engine = writeEngineVariant(dir, "writes", overrides);
   const workload = "{name: workloada, records: 500, operations: 2000}";
   fs.writeFileSync(file, `{repeat: 3, engine: ${engine}, workload: ${workload}}`);
   const first = path.join(dir, "writes");
@@ -148,6 +150,7 @@ function addStaleReads(row: Row, run: PlannedRun): Row {
     writesMissed: staleReads,
     lostUpdates: 0,
     ownWritesMissed: staleReads,
+    // Violations of monotonic reads.
     readsGoneBack: 0,
   };
   return { ...row, staleness };
@@ -198,12 +201,12 @@ test("a result that contains code prints it, and runs only with --allow-code", a
   const document = path.join(out, "result.json");
   const { modules: _, ...result } = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   fs.writeFileSync(document, JSON.stringify(result));
-  const outcome = path.join(dir, "ran");
-  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(outcome)}, "");\n`;
+  const markerFile = path.join(dir, "ran");
+  const code = `process.getBuiltinModule("fs").writeFileSync(${JSON.stringify(markerFile)}, "");\n`;
   fs.writeFileSync(engineFile, `${code}export { memoryModule as engine } from "${memory}";\n`);
   const concealed = await cli("run", out, "--out", path.join(dir, "concealed"));
   expect(concealed).toMatchObject({ exit: 64, err: expect.stringContaining("--allow-code") });
-  expect(fs.existsSync(outcome)).toBe(false);
+  expect(fs.existsSync(markerFile)).toBe(false);
 });
 
 test("an invalid claim is rejected with its line and column before anything runs", async () => {
@@ -222,8 +225,8 @@ test("a single claim needs no list, and requires no repeats in virtual time", as
     const file = path.join(dir, "alone.yaml");
     fs.writeFileSync(file, `${[...lines, "claims: p99 < 5 ms", ...more].join("\n")}\n`);
     const { exit, out } = await cli("run", file, "--dry-run", "--out", dir);
-    return { exit, needs: /claims: .* requires \d+ repeats/.test(out) };
+    return { exit, needsRepeats: /claims: .* requires \d+ repeats/.test(out) };
   };
-  expect(await dryRun()).toEqual({ exit: 0, needs: true });
-  expect(await dryRun("target: sim")).toEqual({ exit: 0, needs: false });
+  expect(await dryRun()).toEqual({ exit: 0, needsRepeats: true });
+  expect(await dryRun("target: sim")).toEqual({ exit: 0, needsRepeats: false });
 });

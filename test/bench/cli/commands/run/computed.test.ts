@@ -1,5 +1,7 @@
 // Tests experiments that compute their metrics instead of measuring them, from the file to the
-// report.
+// report. The `placement` computation assigns keys to the nodes of a hash ring, and reports how
+// evenly they are spread. A claim is an assertion about the results, and a part is a named
+// sub-experiment.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -42,7 +44,7 @@ test("computed metrics appear in all outputs without latencies, and can be rerun
   const readOutput = (name: string) => fs.readFileSync(path.join(out, name), "utf8");
   const { rows } = JSON.parse(readOutput("result.json")) as Result;
   expect(rows).toHaveLength(10);
-  // Each repeat has its own ring.
+  // Each repeat has its own ring. (`figures` holds the computed metrics of a row.)
   expect(new Set(rows.map(({ figures }) => figures!.spread)).size).toBe(10);
   const columns = "result,kind,startedAt,seed,engine,benchmark";
   const metricColumns = "factorStrategy,spread,efficiency";

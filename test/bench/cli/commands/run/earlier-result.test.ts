@@ -6,10 +6,12 @@ import type { EarlierResult } from "../../../../../bench/methods/experiment/earl
 import { restoreCode } from "../../../../../bench/methods/experiment/restore-code.ts";
 import { cli } from "../../run-cli.ts";
 
+// A result can embed the source of its engine modules, which `restoreCode` writes back to files for
+// a rerun. The result is untrusted input, so its paths and hashes must not choose where they go.
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-earlier-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("all code of a result is shown first, and a forged hash cannot redirect its copy", () => {
+test("embedded code is shown first, and a forged hash cannot escape the output folder", () => {
   const files = ["./one.mjs", "./two.mjs"];
   const earlier = {
     experiment: { engine: files },

@@ -1,5 +1,6 @@
 // Tests that a result records when, where and with which code its rows were measured, even after a
-// resume.
+// resume. A session is one invocation that added rows, and the journal (runs.jsonl) lists the
+// finished runs. A result's address is the hash-based name that identifies it on the results site.
 
 import fs from "node:fs";
 import os from "node:os";
@@ -43,10 +44,10 @@ function dropLastRun(out: string): void {
 
 /** Removes the fields that earlier releases did not record. */
 function makeLegacy(out: string): string {
-  const added = ["at", "session", "sessions", "measuredAt", "measuredOn"];
+  const newerFields = ["at", "session", "sessions", "measuredAt", "measuredOn"];
   const strip = (line: string) => {
     return JSON.stringify(JSON.parse(line), (key, value) =>
-      added.includes(key) ? undefined : value,
+      newerFields.includes(key) ? undefined : value,
     );
   };
   for (const name of ["runs.jsonl", "result.json"]) {

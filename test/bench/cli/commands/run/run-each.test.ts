@@ -11,9 +11,10 @@ import { fakeCli } from "../../run-cli.ts";
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-each-"));
 afterAll(() => fs.rmSync(dir, { recursive: true, force: true }));
 
-test("runEach prints one document, and a failed claim outranks an undecided one", async () => {
+test("runEach prints one document, and a failed claim determines the exit code", async () => {
   const common = "engine: memory\nworkload: {name: workloada, records: 50, operations: 50}\n";
-  // A single run is inconclusive in real time, but conclusive in virtual time.
+  // A claim is an assertion about the results. A single run leaves it undecided in real time (the
+  // file "open"), but decides it in virtual time (the file "wrong").
   const files = { open: "claims: opsPerSec > 1", wrong: "target: sim\nclaims: opsPerSec < 1" };
   for (const [name, extraLines] of Object.entries(files)) {
     fs.writeFileSync(path.join(dir, `${name}.yaml`), `${common}${extraLines}\n`);

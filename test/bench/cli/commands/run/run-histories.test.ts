@@ -15,7 +15,7 @@ workload: {name: workloada, records: 5, operations: 300, value: 100}
 load: {clients: 8}
 `;
 
-test("--histories saves histories, and only the linearizable keyspace's passes", async () => {
+test("--histories saves one history per keyspace, and only lww's is not linearizable", async () => {
   const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-histories-"));
   try {
     fs.writeFileSync(path.join(dir, "e.yaml"), EXPERIMENT);

@@ -43,18 +43,21 @@ test("--help shows examples and lists every preset", async () => {
   expect(out).toContain(`Presets: ${PRESETS.join(", ")}.`);
 });
 
-test("--list shows the presets and published results with their titles", async () => {
+test("--list shows the title of each preset, including those of published results", async () => {
   const { exit, out } = await cli("run", "--list");
   expect(exit).toBe(0);
   expect(out).toMatch(/^quorum +Quorums of three replicas$/m);
   expect(out).toMatch(/^wisckey +Key-value separation$/m);
 });
 
-test.each(["coordinated-omission", "stale-reads"])("the published %s holds", async (name) => {
-  const out = path.join(dir, name);
-  expect(await cli("run", name, "--out", out)).toMatchObject({ exit: 0 });
-  fs.rmSync(out, { recursive: true });
-});
+test.each(["coordinated-omission", "stale-reads"])(
+  "preset %s reproduces its published result",
+  async (name) => {
+    const out = path.join(dir, name);
+    expect(await cli("run", name, "--out", out)).toMatchObject({ exit: 0 });
+    fs.rmSync(out, { recursive: true });
+  },
+);
 
 const SUMMARY = /^\d+ runs: \d+ configurations, each 2 times, interleaved; about /;
 
@@ -269,7 +272,7 @@ test("cluster results are printed with their stale reads and a recommendation", 
   );
 });
 
-test("an lsm run that waits for compactions has a model estimate, unless skewed", async () => {
+test("lsm rows have a predicted write amplification, unless the keys are skewed", async () => {
   const file = writeExperiment(
     "model.yaml",
     "engine: {name: lsm, compaction: [leveled, tiered], memtableBytes: 64KiB, compress: false}",

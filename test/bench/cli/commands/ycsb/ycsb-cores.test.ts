@@ -30,7 +30,7 @@ afterAll(async () => {
 
 const SIZES = ["-p", "recordcount=300", "-p", "operationcount=2000", "-p", "fieldlength=10"];
 
-test("a running cluster is loaded by several processes", async () => {
+test("several processes generate the load on a running cluster", async () => {
   const { address } = await clusterUp(path.join(dir, "cluster"), "--nodes", "1");
   const args = ["--cluster", address, "--preset", "workloadd", ...SIZES, "--json"];
   expect(await cli("ycsb", "load", ...args)).toMatchObject({ exit: 0 });
@@ -168,7 +168,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
   () => {
     afterAll(stopServers);
 
-    test("a database is loaded by several processes", async () => {
+    test("several processes generate the load on a database", async () => {
       const port = await findUnusedPort();
       const serverArgs = ["--bind", "127.0.0.1", "--save", "", "--dir", dir];
       await startServer("redis-server", ["--port", `${port}`, ...serverArgs], port);

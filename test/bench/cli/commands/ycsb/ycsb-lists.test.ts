@@ -39,8 +39,10 @@ test("each combination runs on the store as the previous run left it", async () 
   ]);
   expect(config).toMatchObject({ durability: ["os", "group"], cacheBytes: 8 * 2 ** 20 });
   expect(config.properties).toMatchObject({ threadcount: ["1", "4"], recordcount: "100" });
-  const replacing = rows.map(({ notes }) => notes.some((note) => note.includes("earlier run")));
-  expect(replacing).toEqual([false, true, true, true]);
+  const mentionsEarlierRun = rows.map(({ notes }) =>
+    notes.some((note) => note.includes("earlier run")),
+  );
+  expect(mentionsEarlierRun).toEqual([false, true, true, true]);
 });
 
 test("the first list on the command line varies most slowly", async () => {

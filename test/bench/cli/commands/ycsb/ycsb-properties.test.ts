@@ -77,9 +77,13 @@ describe("reporting properties", () => {
     ["both", ["Intended-READ", "READ"]],
   ])(
     "hdrhistogram.fileoutput writes the logs for measurement.interval=%s",
-    async (clock, names) => {
+    async (intervalKind, names) => {
       const files = ["hdrhistogram.fileoutput=true", `hdrhistogram.output.path=${dir}/run-`];
-      const { exit } = await runNull(...files, `measurement.interval=${clock}`, "target=4000");
+      const { exit } = await runNull(
+        ...files,
+        `measurement.interval=${intervalKind}`,
+        "target=4000",
+      );
       expect(exit).toBe(0);
       expect(fs.readdirSync(dir).sort()).toEqual(names.map((name) => `run-${name}.hdr`));
       for (const name of names) {

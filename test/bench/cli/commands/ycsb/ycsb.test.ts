@@ -67,6 +67,7 @@ describe("ycsb", () => {
     },
   );
 
+  // The directory of reference files from other projects, which includes YCSB's workload files.
   const vectors = process.env.RINGBENCH_VECTORS;
   test.skipIf(vectors === undefined)(
     "runs YCSB's unmodified workload files A to F on lsm (needs RINGBENCH_VECTORS)",
