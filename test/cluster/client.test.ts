@@ -7,10 +7,12 @@ import { Ring } from "../../cluster/ring/ring.ts";
 import { type AnswerMessage, Kind, type PutMessage } from "../../cluster/wire/message.ts";
 import { encodeUtf8, FakeCluster, KV, trackPromise } from "./client/fake-cluster.ts";
 
+// In these tests, `cluster.asked` lists the requests that the fake nodes have received, in order.
 const decodeText = (data: Uint8Array | undefined): string => new TextDecoder().decode(data);
 const KEY = encodeUtf8("key");
 const VALUE = encodeUtf8("value");
 
+/** The `fate` of a failed write is "not-done" if it never takes effect, or "unknown" if it may. */
 const createErrorResponse = (
   code: ClusterErrorCode,
   fate: WriteFate = "not-done",
@@ -201,6 +203,8 @@ describe("retrying with another coordinator", () => {
     expect(getRequestSequence(second!.message.attempt)).toBeGreaterThan(
       getRequestSequence(first!.message.attempt),
     );
+    // `openFrom` is the client's lowest unfinished request number. `aloneMs` is the time for which
+    // the client promises not to send a retry, and is 0 in a retry.
     expect(first!.message).toMatchObject({ openFrom: 0, aloneMs: 300 });
     expect(second!.message).toMatchObject({ openFrom: 0, aloneMs: 0 });
     expect(second!.message.timeoutMs).toBeLessThanOrEqual(700);
@@ -280,6 +284,7 @@ describe("retrying with another coordinator", () => {
     void cluster.client.get("kv", KEY);
     await cluster.settle();
     const { strategy, nodes, tokens, owners } = cluster.ring;
+    // An "ownership" is the ring with its epoch. This call gives the client a ring of epoch 7.
     cluster.client.useOwnership(
       foundingOwnership("any", new Ring({ epoch: 7, strategy, nodes, tokens, owners }), []),
     );
@@ -288,8 +293,8 @@ describe("retrying with another coordinator", () => {
   });
 });
 
-describe("the reported fate of a failed request", () => {
-  test("after a timeout, a write is unknown and a read is not-done", async () => {
+describe("the reported outcome (fate) of a failed request", () => {
+  test('a timed-out write is reported as "unknown", and a read as "not-done"', async () => {
     const cluster = new FakeCluster(undefined, { timeoutMs: 500, attemptTimeoutMs: 200 });
     const put = trackPromise(cluster.client.put("kv", KEY, VALUE));
     const get = trackPromise(cluster.client.get("kv", KEY, { timeoutMs: 200 }));
@@ -304,7 +309,7 @@ describe("the reported fate of a failed request", () => {
     expect(put.error!.message).toContain("after 3 attempts");
   });
 
-  test("a write is not-done only if every attempt is known not to have been applied", async () => {
+  test('a write is "not-done" only if no attempt can have been applied', async () => {
     const cluster = new FakeCluster(undefined, { attemptTimeoutMs: 100, attemptsMax: 2 });
     const firstPut = trackPromise(cluster.client.put("kv", KEY, VALUE));
     await cluster.advance(120);

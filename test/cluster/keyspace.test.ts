@@ -8,7 +8,8 @@ import { createKeyspace, type KeyspaceSettings } from "../../cluster/keyspace.ts
 const minimalSettings: KeyspaceSettings = { name: "users", replicas: { a: 3 } };
 /**
  * The default size limits are also the maximums: the engines' key limit minus space for two names,
- * and 8 MiB for values.
+ * and 8 MiB for values. `requestMemory` is the number of overwritten writes, per replica and key,
+ * whose request ids are kept to deduplicate retries.
  */
 const DEFAULTS = createKeyspace(minimalSettings);
 

@@ -4,6 +4,10 @@ import { checkExports } from "./export-rules.ts";
 import { parseTestFiles } from "./rule-test-helpers.ts";
 
 const entries = { files: ["main.ts"], forTests: ["kit/"] };
+/**
+ * Summarises each problem as `file:line KIND NAME`. KIND is "tests" if only tests import the name,
+ * and "dead" if nothing does. NAME is "this" if the entire file is unused.
+ */
 const check = (files: Record<string, string>) =>
   checkExports(parseTestFiles(files), entries).map(({ path, line, message }) => {
     const name = /imports? (\w+)/.exec(message)?.[1] ?? "";

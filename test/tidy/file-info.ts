@@ -37,6 +37,7 @@ export interface FunctionInfo {
    */
   readonly name: string;
   readonly line: number;
+  /** The length of the function, in lines. */
   readonly lines: number;
 }
 

@@ -3,6 +3,7 @@ import { listProblems } from "./problem.ts";
 import { parseTestFiles } from "./rule-test-helpers.ts";
 import { checkVocabulary, type KeptName } from "./vocabulary-rules.ts";
 
+/** `kept` lists the names that are allowed to contain a retired word. */
 function check(files: Record<string, string>, kept: readonly KeptName[] = []): string[] {
   return listProblems(checkVocabulary(parseTestFiles(files), kept));
 }

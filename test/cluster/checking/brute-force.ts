@@ -1,5 +1,8 @@
 // Checks linearizability by its definition: it tries every order of the completed operations
 // together with every subset of the operations whose outcome is unknown.
+//
+// `call` and `end` are the positions of an operation's invocation and completion in the history.
+// The outcomes "mismatch" and "absent" describe a cas that found a different value, or no key.
 
 import type { ModelName } from "../../../cluster/checking/models.ts";
 import type { RecordedOperation } from "../../../cluster/checking/operation.ts";

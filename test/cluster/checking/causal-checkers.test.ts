@@ -112,7 +112,7 @@ describe(`in ${COUNT} histories with an injected fault`, () => {
       if (stale === undefined) return undefined;
       const events = replaceReadResult(history, stale.end, stale.siblings);
       return checkSessions(events).guarantees["read-your-writes"].violated > 0;
-    }, "own write");
+    }, "missed own write");
   });
 
   test("the session checker detects a get that misses a value read earlier", () => {
@@ -132,7 +132,7 @@ describe(`in ${COUNT} histories with an injected fault`, () => {
       if (fault === undefined) return undefined;
       const events = replaceReadResult(history, fault.end, fault.siblings);
       return checkSessions(events).guarantees["monotonic-reads"].violated > 0;
-    }, "earlier get");
+    }, "missed value of an earlier get");
   });
 
   test("the lost-write checker detects an acknowledged sibling missing from a replica", () => {

@@ -40,6 +40,7 @@ interface PendingOperation {
   readonly key: string;
   readonly call: number;
   readonly version: Version;
+  /** The name of the causal context that the client passes with a write. */
   readonly ctxIn: string | undefined;
   result: State | undefined;
 }

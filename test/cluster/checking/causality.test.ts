@@ -4,6 +4,7 @@ import { parseCompactHistory } from "./compact-history.ts";
 
 /**
  * Maps each value written to key x to the values in its causal past, ending with the value itself.
+ * `text` is a history in the notation that compact-history.ts defines.
  */
 function computePasts(text: string): Record<string, string[]> {
   const { writes } = buildCausalHistory(parseCompactHistory(text)).get("x")!;
@@ -27,7 +28,7 @@ test("the context returned by a put covers the put and its past, but not other s
   expect(computePasts(text)).toMatchObject({ 3: ["2", "3"] });
 });
 
-test("a reused context name means the session's own last response, or else all of them", () => {
+test("a reused context name refers to the session's last response, else to all responses", () => {
   const writes = "a?put:x=1 a! a?put:x=2 a!";
   const reads = "b?get:x b!=1,2>c c?get:x c!=1>c";
   const found = computePasts(`${writes} ${reads} c?put:x=3<c c! b?put:x=4<c b! d?put:x=5<c d!`);

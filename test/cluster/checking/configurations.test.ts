@@ -2,6 +2,8 @@ import { expect, test } from "vitest";
 import { ConfigurationMemo, OperationSet } from "../../../cluster/checking/configurations.ts";
 import { Random } from "../../../workloads/random.ts";
 
+// An OperationSet is a bitset. `low` is the index of its first 32-bit word that is not full, and
+// `high` of its last word that is not empty.
 test("an OperationSet tracks its bounds, and its hash depends only on its members", () => {
   for (const size of [0, 1, 31, 32, 33, 64, 200]) {
     const random = new Random(size);
@@ -34,6 +36,8 @@ function createSetWithHash(members: readonly number[], hash: number): OperationS
   return set;
 }
 
+// A configuration is a state of the linearizability search: the completed (`required`) and
+// indeterminate (`optional`) operations that have been linearized, and the state of the model.
 test.each([
   ["with well-distributed hashes", false],
   ["when all hashes collide", true],

@@ -37,7 +37,7 @@ test("arbitrary text is either parsed as edn or rejected", () => {
 });
 
 test.each([true, false])(
-  "arbitrary text is either parsed as a history or rejected (independent: %s)",
+  "arbitrary text is parsed as a history or rejected (independent keys: %s)",
   (isIndependent) => {
     fuzz({
       samples: [Buffer.from(HISTORY)],

@@ -1,4 +1,5 @@
 // Tests the lost-write and sibling checkers on short histories and the final state of the replicas.
+// Histories are written in the notation that compact-history.ts defines.
 
 import { describe, expect, test } from "vitest";
 import { checkLostWrites, type ReplicaState } from "../../../cluster/checking/lost-writes.ts";

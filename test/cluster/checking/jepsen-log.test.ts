@@ -238,7 +238,7 @@ describe("jepsen-log", () => {
 });
 
 test.each([true, false])(
-  "arbitrary text is either parsed as a log or rejected (independent: %s)",
+  "arbitrary text is either parsed as a log or rejected (independent keys: %s)",
   (isIndependent) => {
     const events = [
       ...["0 :invoke :write [7 1]", "0\t:ok\t:write\t[7 1]", ":nemesis :info :start nil"],

@@ -22,6 +22,7 @@ import { generateLinearizableHistory, type HistoryFault, injectHistoryFault } fr
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
 const vectorsDir = process.env.RINGBENCH_VECTORS;
 
+/** Checks a history written in the notation that compact-history.ts defines. */
 function checkCompactHistory(text: string, model: ModelName = "cas-register") {
   return checkLinearizability(parseCompactHistory(text), { model }).linearizable;
 }
@@ -299,6 +300,7 @@ function generateRandomHistory(
   }
   return {
     events,
+    // Whether a cas that failed without an error is known to have found a different value.
     failedCasRan: random.nextBelow(2) === 0,
     reusesProcesses: true,
     completionsRepeatValue: false,

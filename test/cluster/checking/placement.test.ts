@@ -1,5 +1,6 @@
 // Tests the placement checker on valid rings, and on each kind of invalid ring. The properties P1
-// to P4 are defined in cluster/checking/placement.ts.
+// to P4 are defined in cluster/checking/placement.ts. `JudgedRing` and `JudgedList` are the
+// checker's inputs: a ring, and the preference list of one vnode.
 
 import { describe, expect, test } from "vitest";
 import {

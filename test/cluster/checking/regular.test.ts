@@ -4,6 +4,7 @@ import { Random } from "../../../workloads/random.ts";
 import { parseCompactHistory } from "./compact-history.ts";
 import { generateLinearizableHistory, injectHistoryFault } from "./generate.ts";
 
+// Histories are written in the notation that compact-history.ts defines.
 const TWO_DELETES = "b?delete:x c?delete:x c! a?put:x=1 a!";
 
 describe("the regularity checker, with one value per key", () => {

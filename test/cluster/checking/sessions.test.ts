@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import { checkSessions, type Guarantee } from "../../../cluster/checking/sessions.ts";
 import { parseCompactHistory } from "./compact-history.ts";
 
+/** Counts violations by guarantee. `text` uses the notation that compact-history.ts defines. */
 function countViolations(text: string): Partial<Record<Guarantee, number>> {
   const { guarantees } = checkSessions(parseCompactHistory(text));
   const entries = Object.entries(guarantees).filter(([, { violated }]) => violated > 0);
@@ -139,8 +140,7 @@ test("only claimed guarantees cause violations, but all get a rate and an interv
   expect(partlyClaimed.violations).toEqual([]);
   const { checked, violated, rate, interval } = partlyClaimed.guarantees["read-your-writes"];
   expect([checked, violated, rate]).toEqual([4, 1, 0.25]);
-  // The Wilson score interval for 1 out of 4, computed independently of the code: (0.25 + z^2/8 -+
-  // ...) / (1 + z^2/4).
+  // The Wilson score interval for 1 out of 4 at 95% confidence, computed independently of the code.
   expect(interval[0]).toBeCloseTo(0.0456, 4);
   expect(interval[1]).toBeCloseTo(0.6994, 4);
   expect(checkSessions([]).guarantees["monotonic-reads"]).toEqual({

@@ -1,4 +1,5 @@
-// Tests the request numbers that a client assigns to its attempts.
+// Tests the request numbers that a client assigns to its attempts. `cluster.asked` lists the
+// requests that the fake nodes have received.
 
 import { describe, expect, test } from "vitest";
 import { getRequestSequence, SLOTS } from "../../../cluster/replication/request-table.ts";

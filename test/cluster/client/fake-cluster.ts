@@ -70,6 +70,7 @@ export interface ReceivedRequest {
    * value.
    */
   respond(fields?: Partial<AnswerMessage>): void;
+  /** Like `respond`, for a getMany or a scan. */
   respondMany(fields?: Partial<ManyAnswerMessage>): void;
   sendRaw(datagram: Uint8Array): void;
 }
@@ -82,7 +83,8 @@ export class FakeCluster {
   /** The nodes that received a request for the ring, in order. */
   readonly ringRequests: NodeId[] = [];
   /**
-   * The ownership that each node returns for such a request. Nodes without an entry do not respond.
+   * The ownership (the ring and its epoch) that each node returns when the ring is requested. Nodes
+   * without an entry do not respond.
    */
   readonly ownershipByNode = new Map<NodeId, Ownership>();
   nowMs = 1000;
@@ -123,6 +125,7 @@ export class FakeCluster {
     };
   }
 
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.length;
   }
@@ -151,10 +154,12 @@ export class FakeCluster {
     const network: NodeNetwork = this.#network.networkOf(node);
     network.onDatagram((from, datagram) => {
       const received = decodeMessage(datagram);
+      // A message of the kind `plan` requests or delivers the ring.
       if (received.kind === Kind.plan) {
         this.ringRequests.push(node);
         const ownership = this.ownershipByNode.get(node);
         if (ownership === undefined) return;
+        // `founding` is the checksum of the initial ring, which identifies the cluster.
         const { cluster, founding } = ownership;
         const text = encodeOwnership(ownership);
         const payload = encodeOwnershipMessage({ kind: "deliver", cluster, founding, text });
@@ -168,7 +173,7 @@ export class FakeCluster {
       this.asked.push({
         node,
         message,
-        sendRaw: (encodeUtf8) => network.send(from, encodeUtf8),
+        sendRaw: (bytes) => network.send(from, bytes),
         respond: (fields) => {
           const defaults = { values: [], context: undefined, isSwapped: true };
           network.send(from, encodeMessage({ kind: Kind.answer, ...head, ...defaults, ...fields }));

@@ -1,4 +1,5 @@
 // Overloads the nodes with ten times the requests that they can serve, in virtual time.
+// `cluster.asked` lists the requests that the fake nodes have received.
 
 import { expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";
@@ -18,7 +19,7 @@ const CAPACITY_PER_SECOND = (NODES.length * 1000) / (READ_MS + STEPS * STEP_MS);
 const TIMEOUT_MS = 5000;
 
 interface Task {
-  readonly asked: ReceivedRequest;
+  readonly request: ReceivedRequest;
   readonly sinceMs: number;
   /** The number of steps that remain before the response, including the initial read. */
   readonly stepsLeft: number;
@@ -32,26 +33,28 @@ class BusyNode {
   #busyUntilMs = 0;
 
   enqueue(request: ReceivedRequest, nowMs: number): void {
-    this.#tasks.push({ asked: request, sinceMs: nowMs, stepsLeft: STEPS + 1 });
+    this.#tasks.push({ request, sinceMs: nowMs, stepsLeft: STEPS + 1 });
   }
 
   run(nowMs: number): void {
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs - 1);
     while (this.#head < this.#tasks.length && this.#busyUntilMs < nowMs) {
-      const { asked, sinceMs, stepsLeft } = this.#tasks[this.#head++]!;
+      const { request, sinceMs, stepsLeft } = this.#tasks[this.#head++]!;
       const isNew = stepsLeft > STEPS;
       this.#busyUntilMs += isNew ? READ_MS : STEP_MS;
       if (isNew) {
         this.limit.recordQueueDelay(nowMs - sinceMs, nowMs);
         if (!this.limit.tryEnter()) {
-          asked.respond({ error: { code: "CLUSTER_OVERLOADED", text: "busy", fate: "not-done" } });
+          request.respond({
+            error: { code: "CLUSTER_OVERLOADED", text: "busy", fate: "not-done" },
+          });
           continue;
         }
       }
-      if (stepsLeft > 1) this.#tasks.push({ asked, sinceMs, stepsLeft: stepsLeft - 1 });
+      if (stepsLeft > 1) this.#tasks.push({ request, sinceMs, stepsLeft: stepsLeft - 1 });
       else {
         this.limit.leave();
-        asked.respond();
+        request.respond();
       }
     }
   }
@@ -70,10 +73,10 @@ test("nodes keep their throughput under a tenfold overload, and recover afterwar
   const nodes = new Map(NODES.map((id) => [id, new BusyNode()]));
   let counts = new OutcomeCounts();
   let deliveredCount = 0;
-  let asked = 0;
+  let sentCount = 0;
   const sendRequest = (): void => {
     const sinceMs = cluster.nowMs;
-    cluster.client.get("kv", encodeUtf8(`k${asked++}`)).then(
+    cluster.client.get("kv", encodeUtf8(`k${sentCount++}`)).then(
       () => counts.done++,
       ({ code }: ClusterError) => {
         if (code !== "CLUSTER_OVERLOADED") counts.other++;

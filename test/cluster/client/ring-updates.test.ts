@@ -1,4 +1,5 @@
 // A client that was idle while the ring changed must learn the new ring during its first request.
+// `cluster.asked` lists the requests that the fake nodes have received.
 
 import { expect, test } from "vitest";
 import {
@@ -12,6 +13,7 @@ import { encodeUtf8, FakeCluster, planTestRing, trackPromise } from "./fake-clus
 const KEY = encodeUtf8("key");
 const OLD_NODES = ["n1", "n2", "n3", "n4", "n5", "n6"].map((id) => ({ id }));
 
+/** Returns an ownership (a ring and its voters) whose ring has the given nodes and epoch. */
 function createOwnership(ids: readonly string[], epoch: number): Ownership {
   const { strategy, nodes, tokens, owners } = planTestRing(ids.map((id) => ({ id })));
   const ring = new Ring({ epoch, strategy, nodes, tokens, owners });

@@ -6,6 +6,7 @@ import { PreferenceLists } from "../../../cluster/ring/preference-list.ts";
 import { positionOf } from "../../../cluster/ring/ring.ts";
 import { encodeUtf8, FakeCluster, KV, planTestRing, trackPromise } from "./fake-cluster.ts";
 
+// In these tests, `cluster.asked` lists the requests that the fake nodes have received, in order.
 const KEY = encodeUtf8("key");
 const VALUE = encodeUtf8("value");
 

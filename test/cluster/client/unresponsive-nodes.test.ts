@@ -1,4 +1,5 @@
-// A client temporarily avoids nodes that do not respond.
+// A client temporarily avoids nodes that do not respond. `cluster.asked` lists the requests that
+// the fake nodes have received.
 
 import { expect, test } from "vitest";
 import { createKeyspace } from "../../../cluster/keyspace.ts";

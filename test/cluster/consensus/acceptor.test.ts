@@ -1,5 +1,8 @@
 // Tests how an acceptor responds to each request, depending on its stored record. The electorate
-// has a single voter, so the acceptor is always eligible to vote.
+// (the voters of a key) has a single voter, so the acceptor is always eligible to vote.
+//
+// A "peek" reads the record without making a promise. A request's `plan` is a hash of the voters
+// that its sender assumes. A ballot's step is 0 in a prepare, and increases with each proposal.
 
 import { describe, expect, test } from "vitest";
 import { Acceptor, RecordTable, VoteRecord } from "../../../cluster/consensus/acceptor.ts";
@@ -19,6 +22,7 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 const key = new Uint8Array([7]);
 const keyString = toMapKey(key);
 const electorate = new Electorate({ voters: ["n1"] });
+/** `openFrom` is the client's lowest unfinished request number. */
 const createRequest = (number: number) => ({ id: { client: 1, number }, openFrom: number });
 const state = EMPTY_STATE.withWrite(key, createRequest(1)).encode();
 const otherState = EMPTY_STATE.withWrite(key, createRequest(2)).encode();
@@ -252,7 +256,7 @@ describe("an acceptor", () => {
     expect(await acceptor.hasDurableRecord(keyString, key)).toBe(true);
   });
 
-  test("abstains if the request's plan differs, or if its record is damaged", () => {
+  test("abstains if the request assumes other voters, or its record is damaged", () => {
     const { acceptor, engine, answers } = createAcceptor(accepted);
     acceptor.receive("n2", { ...createVoteRequest("peek"), plan: electorate.plan + 1 });
     engine.stored = new Uint8Array([1, 0, 0, 0]);

@@ -31,10 +31,14 @@ const QUIET_MS = 9000;
 export interface ChaosResult {
   /** The violations, each prefixed with the name of its checker. */
   readonly violations: readonly string[];
+  /** How often each coverage probe was reached, by label. */
   readonly marks: Readonly<Record<string, number>>;
+  /** The number of injected faults, by kind. */
   readonly faults: Readonly<Record<string, number>>;
   readonly operations: number;
+  /** A hash of the run's trace, which is equal for equal seeds. */
   readonly digest: string;
+  /** The number of events that the scheduler ran. */
   readonly events: number;
   /** The number of completed changes of the voters. */
   readonly changes: number;
@@ -62,6 +66,7 @@ export async function runRegisterChaos(
   const nodes = nodeSpecs.map(({ id }) => id);
   const modules = await loadEngines(nodeSpecs);
   const faults = drawChaos(random.split("faults"), nodes, voters, chaosMs);
+  // In a recovery walk, a replacement disk lists its peers' keys and recovers each of them.
   const hasRecoveryWalk = configRandom.nextBelow(4) > 0 || changesPlan;
   const change = changesPlan ? new PlanChange(nodes, random.split("plan")) : undefined;
   const processes = new Map<NodeId, RegisterProcess>();

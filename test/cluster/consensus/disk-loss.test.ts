@@ -1,4 +1,5 @@
-// Scripted disk losses: when a replacement disk may vote, and how it recovers the lost records.
+// Scripted disk losses: when a replacement disk may vote, and how it recovers the lost records. A
+// failed request returns its error code, followed by "not-done" if it had no effect.
 
 import { describe, expect, test } from "vitest";
 import { SmallCluster } from "./small-cluster.ts";
@@ -28,10 +29,12 @@ describe("after a disk loss", () => {
       }
       for (const key of keys) expect(await cluster.get("n2", key)).toBe(`a-${key}`);
     });
+    // The probe counts how often a replacement disk finished recovering all the keys of one peer.
     expect(world.probes.marks()["consensus walked a peer"]).toBeGreaterThanOrEqual(12);
   });
 
   test("the new disk forms no majority with a voter that missed the write", async () => {
+    // Without the recovery walk, the new disk recovers a key only when that key is requested.
     const options = { seed, nodes: NODES, hasRecoveryWalk: false };
     const script = async (cluster: SmallCluster): Promise<void> => {
       await writeKeys(cluster, "a");
@@ -53,6 +56,7 @@ describe("after a disk loss", () => {
       for (const key of KEYS) expect(await cluster.get("n3", key)).toBe(`b-${key}`);
     };
     await SmallCluster.run(options, script);
+    // With this planted bug, a voter that lost its disk votes again immediately.
     const runWithBug = SmallCluster.run({ ...options, planted: "consensus-amnesia-votes" }, script);
     await expect(runWithBug).rejects.toThrow("a-k1");
   });
@@ -67,6 +71,7 @@ describe("after a disk loss", () => {
       await cluster.sleep(10);
       await cluster.restart("n3");
       await cluster.restart("n1");
+      // The probe counts how often a peer registered a disk as the replacement of an earlier one.
       const countRegistrations = () =>
         cluster.world.probes.marks()["consensus disk after another"] ?? 0;
       await cluster.waitUntil(

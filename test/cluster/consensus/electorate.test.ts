@@ -1,5 +1,5 @@
-// Checks quorums by brute force: every subset of up to seven voters, both for a fixed group and
-// during a change of voters.
+// Checks the quorums of an electorate (the voters of a key) by brute force: every subset of up to
+// seven voters, both for a fixed group and during a change of voters. Subsets are bit masks.
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
@@ -132,7 +132,7 @@ describe("an electorate", () => {
     }
   });
 
-  test("has a plan hash that depends on its groups, but not on the order of voters", () => {
+  test("has a hash (`plan`) that depends on its groups, but not on the voters' order", () => {
     const plan = new Electorate({ voters: ["n1", "n2", "n3"] }).plan;
     expect(new Electorate({ voters: ["n3", "n1", "n2"] }).plan).toBe(plan);
     const others = [

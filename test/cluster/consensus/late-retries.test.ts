@@ -14,10 +14,17 @@ const NODES = ["n1", "n2", "n3"];
 const seed = 1;
 /** More clients than a register's state can track. */
 const MANY_CLIENTS = 300;
+/**
+ * `openFrom` is the client's lowest unfinished request number. `aloneMs` is the time for which the
+ * client promises not to send a retry, and is 0 in a retry.
+ */
 const RETRY: RetryInfo = { openFrom: 1, aloneMs: 0 };
 const REFUSED = "CLUSTER_TIMEOUT not-done";
 
-/** Puts the value "once" as client 9, and returns "done" or the code and fate of the error. */
+/**
+ * Puts the value "once" as client 9. Returns "done", or the error's code and its `fate`: "not-done"
+ * if the attempt had no effect, or "unknown" if it may have had one.
+ */
 async function attemptPut(
   cluster: SmallCluster,
   node: string,
@@ -56,6 +63,7 @@ describe("a retry", () => {
       expect(await attemptPut(cluster, "n3", RETRY)).toBe(REFUSED);
       expect(await cluster.get("n3", "k")).toBe(`other ${MANY_CLIENTS - 1}`);
     });
+    // The probe counts attempts that failed because their request's outcome may have been evicted.
     expect(world.probes.marks()["consensus may have forgotten a request"]).toBe(1);
   });
 

@@ -1,5 +1,9 @@
-// Tests which responses form a quorum, when a poll resends its request, and when a prepared ballot
-// lets a proposer skip the prepare phase.
+// A poll sends one request to all voters of a key, and collects their responses. Tests which
+// responses form a quorum, when a poll resends its request, and when a prepared ballot lets a
+// proposer skip the prepare phase.
+//
+// The "plan" is the current set of voters, or its hash. A "roll" is a hash of the voters' disk ids
+// as the responder knows them. A "peek" reads a voter's record without making a promise.
 
 import { describe, expect, test } from "vitest";
 import { VoteRecord } from "../../../cluster/consensus/acceptor.ts";

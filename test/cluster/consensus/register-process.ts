@@ -29,7 +29,9 @@ export interface ClientResponse {
   readonly attempt: number;
   readonly value: string | null;
   readonly isSwapped: boolean;
-  /** Set only if the request failed. */
+  /**
+   * Set only if the request failed: "not-done" if it never takes effect, or "unknown" if it may.
+   */
   readonly fate: WriteFate | undefined;
 }
 
@@ -38,10 +40,12 @@ export interface RegisterProcessDeps {
   readonly getVoters: (node: NodeId, key: string) => VoterLists;
   /**
    * Sample keys that together have every existing list of voters. If undefined, the registers get
-   * no such lists, and do not run the recovery walk.
+   * no such lists, and a replacement disk does not refill itself by listing its peers' keys.
    */
   readonly listed: readonly string[] | undefined;
+  /** The number of voters of each key. */
   readonly voters: number;
+  /** Receives background work, so that its failure is reported. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 

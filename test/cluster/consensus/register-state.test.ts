@@ -4,6 +4,7 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const value = new TextEncoder().encode("hi");
 
+/** `openFrom` is the client's lowest unfinished request number. */
 function createRequest(number: number, openFrom = number, client = 7) {
   return { id: { client, number }, openFrom };
 }
@@ -12,6 +13,10 @@ function encodeHex(state: RegisterState): string {
   return Buffer.from(state.encode()).toString("hex");
 }
 
+/**
+ * The outcome is "refused" for a compare-and-set that did not match, "over" for a request that its
+ * client has finished, and undefined if none is recorded.
+ */
 function listOutcomes(state: RegisterState, numbers: readonly number[], client = 7) {
   return numbers.map((number) => state.findOutcome({ client, number }));
 }
@@ -54,14 +59,14 @@ describe("the state of a register", () => {
     ]);
   });
 
-  test("treats a client's oldest request as finished beyond 1024 outcomes", () => {
+  test("treats a client's oldest request as finished if it has over 1024 outcomes", () => {
     let state = EMPTY_STATE;
     for (let i = 0; i < 1025; i++) state = state.withWrite(value, createRequest(i, 0));
     const decoded = RegisterState.decode(state.encode());
     expect(listOutcomes(decoded, [0, 1, 1024])).toEqual(["over", "written", "written"]);
   });
 
-  test("evicts the least recently decided clients, and counts the evictions", () => {
+  test("evicts the clients with the oldest last request, and counts the evictions", () => {
     let state = EMPTY_STATE;
     for (let client = 0; client < 256; client++)
       state = state.withWrite(value, createRequest(1, 1, client));

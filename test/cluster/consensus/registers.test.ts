@@ -42,18 +42,30 @@ describe("registers under faults", () => {
     expect(changes).toBeGreaterThan(4);
   });
 
-  // Except in nightly runs, the search starts at the first seed that is known to expose the bug.
+  // Each row has a bug, and the first seed that is known to expose it. The search starts at that
+  // seed, except in nightly runs.
   test.each([
+    // A voter forgets its promises.
     ["consensus-no-promise", 1],
+    // One vote fewer than a majority is accepted.
     ["consensus-minority", 1],
+    // A get returns the newest value among a minority of voters.
     ["consensus-stale-get", 2],
+    // A voter that lost its disk votes again immediately.
     ["consensus-amnesia-votes", 17],
+    // A retry of an applied request is applied again.
     ["consensus-retry-twice", 1],
+    // A request is applied although the outcome of an earlier attempt may have been evicted.
     ["consensus-does-doubtful", 52],
+    // A compare-and-set that did not match is not recorded, so its retry can succeed.
     ["consensus-forgets-refusal", 23],
+    // A voter responds before its vote is on disk.
     ["consensus-early-answer", 8],
+    // While the voters change, a majority of only the old or only the new voters is accepted.
     ["consensus-one-majority", 1],
+    // The new voters decide without the old voters from the start of a change.
     ["consensus-next-alone", 1],
+    // The new voters decide without the old voters before the existing keys were copied to them.
     ["consensus-unread-keys", 1],
   ])("fail the linearizability check with the bug %s", async (planted, first) => {
     const startSeed = isNightly ? 1 : first;
@@ -67,6 +79,7 @@ describe("registers under faults", () => {
   });
 });
 
+/** The bugs that have an effect only while the voters (the "plan") change. */
 const PLAN_CHANGE_BUGS = [
   "consensus-one-majority",
   "consensus-next-alone",
@@ -75,20 +88,20 @@ const PLAN_CHANGE_BUGS = [
 
 /** The labels of the coverage probes in cluster/consensus/ that the simulation must reach. */
 const EXPECTED_MARKS = [
-  "consensus disk after another",
-  "consensus disk is the first",
-  "consensus duel",
-  "consensus changes shared a proposal",
-  "consensus gets shared a proposal",
-  "consensus may have forgotten a request",
-  "consensus met its own request",
-  "consensus read at once",
-  "consensus read finished a write",
-  "consensus read met a proposal",
-  "consensus record may be lost",
-  "consensus recovered a key",
-  "consensus request was over",
-  "consensus waited for the disk",
-  "consensus walked a peer",
-  "consensus went on from its lead",
+  "consensus disk after another", // A peer registered a replacement disk.
+  "consensus disk is the first", // A peer registered a node's first disk.
+  "consensus duel", // A higher ballot preempted a proposer.
+  "consensus changes shared a proposal", // Several writes were batched.
+  "consensus gets shared a proposal", // Several reads were batched.
+  "consensus may have forgotten a request", // An earlier attempt's outcome may have been evicted.
+  "consensus met its own request", // A retry found the outcome of an earlier attempt.
+  "consensus read at once", // A read completed in a single round.
+  "consensus read finished a write", // A read wrote back a partly accepted value.
+  "consensus read met a proposal", // A read contended with a proposal in progress.
+  "consensus record may be lost", // A voter abstained, since its disk may be a replacement.
+  "consensus recovered a key", // A voter restored its record from the other voters.
+  "consensus request was over", // An attempt arrived after its client had finished the request.
+  "consensus waited for the disk", // A response waited until its record was durable.
+  "consensus walked a peer", // A replacement disk recovered all the keys of one peer.
+  "consensus went on from its lead", // A proposer skipped the prepare phase with a cached ballot.
 ];

@@ -1,5 +1,6 @@
-// Tests the result of a register request: its value, whether it wrote, which voters decided it, and
-// its fate if it fails.
+// Tests the result of a register request: its value, whether it wrote, and which voters decided it.
+// A failed request returns its error code, followed by "not-done" if it had no effect, or "unknown"
+// if it may have had one.
 
 import { describe, expect, test } from "vitest";
 import { encodeVoteMessage } from "../../../cluster/consensus/vote-messages.ts";
@@ -84,10 +85,11 @@ describe("a request", () => {
       expect((await put(2)).answeredBy).toEqual(["n1", "n3"]);
       expect(await cluster.get("n4", "k")).toBe("a");
     });
+    // The probe counts reads that completed in a single round.
     expect(world.probes.marks()["consensus read at once"]).toBe(1);
   });
 
-  test("without a majority times out, and is not-done if nothing was proposed", async () => {
+  test('without a majority times out, as "not-done" if nothing was proposed', async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       expect(await cluster.put("n1", "k", "a")).toBe("done");
       cluster.getMachine("n2").kill();

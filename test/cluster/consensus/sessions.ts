@@ -19,6 +19,7 @@ const ATTEMPTS_MAX = 4;
 const REQUEST_TIMEOUT_MS = 700;
 
 export interface SessionsOptions {
+  /** The number of clients. */
   readonly sessions: number;
   readonly keys: readonly string[];
   readonly pauseMaxMs: number;
@@ -80,6 +81,7 @@ class Session {
     this.#history = history;
     this.#nextProcess = nextProcess;
     this.#process = nextProcess();
+    // The event kind "plain" means that a callback leaves no promises pending.
     world.network.attach(this.#id, (_from, datagram) => this.#receive(datagram), "plain");
     this.#pause();
   }
@@ -137,13 +139,15 @@ class Session {
     pending.attempts++;
     const others = this.#nodes.filter((node) => node !== pending.node);
     pending.node = others[this.#random.nextBelow(others.length)]!;
+    // `openFrom` is the client's lowest unfinished request number. `aloneMs` is the time for which
+    // the client promises not to send a retry, and is 0 in a retry.
     const retryInfo = {
       openFrom: pending.request.id.number,
       aloneMs: pending.attempts === 1 ? this.#options.attemptMs : 0,
     };
     const request: ClientRequest = { ...pending.request, ...retryInfo, attempt: pending.attempts };
-    // The network must not duplicate the request, or the reported fate would cover only one of the
-    // copies.
+    // The network must not duplicate the request, or a response of "not-done" would cover only one
+    // of the copies.
     this.#world.network.send(this.#id, pending.node, encodeMessage(request), "once");
     const isLast = pending.attempts === ATTEMPTS_MAX;
     const delayMs = isLast ? 2 * REQUEST_TIMEOUT_MS : this.#options.attemptMs;

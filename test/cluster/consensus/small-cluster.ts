@@ -9,7 +9,12 @@ import type { SimulatedMachine } from "../../../cluster/simulation/world/machine
 import { loadEngines } from "../../../cluster/simulation/world/stores.ts";
 import { World } from "../../../cluster/simulation/world/world.ts";
 import { Random } from "../../../workloads/random.ts";
-import { decodeOptionalText, encodeOptionalText, RegisterProcess } from "./register-process.ts";
+import {
+  decodeOptionalText,
+  encodeOptionalText,
+  RegisterProcess,
+  type RegisterProcessDeps,
+} from "./register-process.ts";
 
 const TIMEOUT_MS = 1000;
 
@@ -53,9 +58,10 @@ export class SmallCluster {
       planted,
       boot: (runtime, watch) => {
         const module = modules.get(runtime.nodeId)!;
+        // The recovery walk needs one sample key for each list of voters.
         const listed = hasRecoveryWalk ? ["any"] : undefined;
         const voters = Math.min(3, nodes.length);
-        const deps = { module, getVoters, listed, voters, watch };
+        const deps: RegisterProcessDeps = { module, getVoters, listed, voters, watch };
         const process = new RegisterProcess(runtime, deps);
         processes.set(runtime.nodeId, process);
         return process;
@@ -88,7 +94,10 @@ export class SmallCluster {
     return this.world.machines.get(node)!;
   }
 
-  /** Returns the key's value, or the code and fate of the error if the get fails. */
+  /**
+   * Returns the key's value. If the get fails, returns the error's code and its `fate`, which is
+   * "not-done" if the request had no effect, or "unknown" if it may have had one.
+   */
   async get(node: NodeId, key: string, timeoutMs = TIMEOUT_MS): Promise<string | null> {
     const answer = this.getRegisters(node).get(encodeOptionalText(key)!, timeoutMs);
     return this.#formatOutcome(answer, ({ value }) => decodeOptionalText(value));

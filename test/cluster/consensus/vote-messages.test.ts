@@ -11,10 +11,19 @@ import { fuzzMessages } from "../wire/damaged-messages.ts";
 
 const key = new Uint8Array([1, 2, 3]);
 const ballot = new Ballot(9, "n1", 2 ** 48, 0);
+// `openFrom` is the client's lowest unfinished request number.
 const state = EMPTY_STATE.withWrite(key, { id: { client: 1, number: 2 }, openFrom: 1 }).encode();
 const poll = { number: 1 };
 
-/** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
+/**
+ * Each message with its encoding in hexadecimal, on which nodes of other versions rely. The
+ * messages are defined in cluster/consensus/vote-messages.ts.
+ *
+ * A "peek" reads a voter's record without making a promise. `plan` is a hash of the voters, and
+ * `roll` a hash of their disk ids. The messages from "hello" to "welcome" register a disk with a
+ * peer: in a "welcome", `own` is the sender's disk id, and `isSuccessor` means that the registered
+ * disk replaces an earlier one.
+ */
 const MESSAGES: readonly (readonly [VoteMessage, string])[] = [
   [
     { kind: "peek", number: 2 ** 40, plan: 2 ** 52 - 1, key, wantsState: false },

@@ -1,5 +1,8 @@
 // Tests the handshake by which voters register their disks with each other, also with delayed
 // messages, and the voter file that stores the result.
+//
+// `isKnownTo` returns whether the given nodes have registered this node's disk, and starts a
+// handshake with those that have not. `isSuccessor` means that the disk replaces an earlier one.
 
 import { describe, expect, test } from "vitest";
 import { Electorate } from "../../../cluster/consensus/electorate.ts";
@@ -97,7 +100,7 @@ describe("the disk handshake", () => {
     expect(a.eligibility.isKnownTo(["b"])).toBe(true);
   });
 
-  test("marks a replacement disk, which trusts no missing record before recovery", () => {
+  test("detects a replacement disk, whose missing records prove nothing until recovery", () => {
     const queue: Envelope[] = [];
     const disks = { a: new MemoryDisk(), b: new MemoryDisk(), c: new MemoryDisk() };
     const nodes = ["a", "b", "c"] as const;
@@ -111,6 +114,7 @@ describe("the disk handshake", () => {
       deliver(voters, queue);
     }
     const electorate = new Electorate({ voters: nodes });
+    // The roll is a hash of the voters' disk ids, as one node knows them.
     const roll = electorate.computeRoll(voters.b.eligibility);
     expect(electorate.computeRoll(voters.a.eligibility)).toBe(roll);
     expect(voters.a.eligibility.canTrustAbsence(electorate)).toBe(true);
@@ -127,6 +131,7 @@ describe("the disk handshake", () => {
     expect(voters.a.eligibility.canTrustAbsence(electorate)).toBe(false);
     expect(voters.b.eligibility.isComplete(nodes)).toBe(true);
     expect(voters.a.eligibility.isComplete(nodes)).toBe(false);
+    // `recordWalked` records that this node has recovered all the keys that the peer listed.
     voters.a.file.recordWalked("b");
     expect(voters.a.eligibility.canTrustAbsence(electorate)).toBe(false);
     voters.a.file.recordWalked("c");

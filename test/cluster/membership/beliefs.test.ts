@@ -1,5 +1,6 @@
 // Tests how each message changes a node's view of the members. The cases follow memberlist's
-// state_test.go and its issue 311. The node under test is named "me".
+// state_test.go and its issue 311. The node under test is named "me". A view is written as a state
+// and an incarnation, such as "alive 11". A boot id (`boots`) identifies one process of a node.
 
 import { describe, expect, test } from "vitest";
 import { createDead, createSuspect, startMember, startMemberWithPeers } from "./member-harness.ts";
@@ -56,7 +57,7 @@ describe("an alive message", () => {
     expect(me.describeMember("a")).toBe("alive 12");
   });
 
-  test("that is stale and sent by its subject is answered with the accusation", async () => {
+  test("that is stale, from the node declared dead, gets the dead message back", async () => {
     const me = await startMemberWithPeers("a", "b");
     me.deliver("x", createDead("a", 100, "b"));
     await me.time.pass(50_000);
@@ -72,7 +73,7 @@ describe("an alive message", () => {
     expect(me.takeSent()).toEqual([]);
   });
 
-  test("from a restarted node with too low an incarnation gets the known state back", async () => {
+  test("from a restarted node with too low an incarnation gets the stored entry back", async () => {
     const me = await startMemberWithPeers("a");
     me.boots.set("a", 2);
     me.deliver("a", me.createAlive("a", 3));
@@ -211,7 +212,7 @@ describe("a dead message", () => {
     expect(me.describeMember("a")).toBe("dead 13");
   });
 
-  test("sent by its subject means that it left, which overrides dead", async () => {
+  test("that a node sends about itself means that it left, which overrides dead", async () => {
     const me = await startMemberWithPeers("a", "b");
     me.deliver("x", createDead("a", 11, "a"));
     expect(me.describeMember("a")).toBe("left 11");
@@ -224,7 +225,7 @@ describe("a dead message", () => {
     expect(me.describeMember("a")).toBe("alive 12");
   });
 
-  test("from every other member ends this node's leave, and each is notified of it", async () => {
+  test("from every peer ends this node's leave, and each peer learns of the leave", async () => {
     const me = await startMemberWithPeers("a", "b");
     let hasLeft = false;
     const left = me.membership.leave().then(() => {
@@ -243,7 +244,7 @@ describe("a dead message", () => {
     await left;
   });
 
-  test("from the last peer, during the final gossip of a leave, ends the leave once", async () => {
+  test("from the last peer ends this node's leave, at any point of its final gossip", async () => {
     // The number of transmissions before the last depends on the cluster size, so try every number.
     for (let transmitted = 0; transmitted < 20; transmitted++) {
       const me = await startMemberWithPeers("a");

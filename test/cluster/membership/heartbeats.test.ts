@@ -1,5 +1,6 @@
 // Tests the phi accrual detector: heartbeats spread by gossip, but each node decides locally which
-// members are down.
+// members are down. A view of a member is written as its state and incarnation, such as "dead 1". A
+// "want" message requests the state of the listed members.
 
 import { describe, expect, test } from "vitest";
 import type { Part } from "../../../cluster/membership/member-messages.ts";
@@ -119,6 +120,7 @@ describe("with the phi accrual detector", () => {
     await deliverHeartbeats(me, 10, 31);
     expect(me.listEventKinds()).not.toContain("dead");
     expect(me.listEventKinds().filter((kind) => kind === "stalled").length).toBe(1);
+    // The probe counts liveness checks that were skipped because this node had just stalled.
     expect(me.probes.marks()["membership reached no verdict after a stall"]).toBeGreaterThan(0);
   });
 

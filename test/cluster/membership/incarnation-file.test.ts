@@ -38,7 +38,7 @@ describe("the incarnation file", () => {
     }
   });
 
-  test("does not throw on a full disk, and only fails to extend its lease", () => {
+  test("does not throw on a full disk, and only fails to reserve more incarnations", () => {
     const disk = new MemoryDisk();
     const file = openIncarnationFile(disk);
     disk.capacityBytes = 0;

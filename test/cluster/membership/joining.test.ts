@@ -1,4 +1,5 @@
-// Tests which nodes are admitted to the cluster. Both sides of a refusal report its reason.
+// Tests which nodes are admitted to the cluster. Both sides of a refusal report its reason. A boot
+// id (`boot`) identifies one process of a node, and is higher for a process that started later.
 
 import { describe, expect, test } from "vitest";
 import type { RefusedEvent } from "../../../cluster/membership/events.ts";
@@ -37,6 +38,7 @@ function connect(...members: readonly [string, MemberHarness][]): void {
         }
       }
     }
+    // The event kind "plain" means that the callback leaves no promises pending.
     time.scheduler.schedule(1000, deliver, "plain");
   };
   deliver();
@@ -266,10 +268,10 @@ describe("if a node name is already in use", () => {
       const me = new MemberHarness({ wallMs: () => 1e12 });
       await me.membership.start();
       const { boot } = me.getView("me")!;
-      const rivalBoot = isLater ? boot - 1 : boot + 1;
+      const otherBoot = isLater ? boot - 1 : boot + 1;
       for (let i = 0; i < 3; i++) {
         const incarnation = (me.getView("me")?.incarnation ?? 0) + 1;
-        me.deliver("x", { kind: "alive", node: "me", incarnation, boot: rivalBoot, meta: NO_META });
+        me.deliver("x", { kind: "alive", node: "me", incarnation, boot: otherBoot, meta: NO_META });
       }
       expect(listRefusals(me)[0]).toMatchObject({ node: "me", reason: "duplicate" });
       expect(me.membership.isUp("me")).toBe(!isLater);

@@ -1,4 +1,5 @@
-// A harness with one real member. The test plays the other members by delivering their messages.
+// A harness with one real member. The test plays the other members by delivering their messages. A
+// `Part` is one message, and a datagram can hold several.
 
 import type { MembershipEvent } from "../../../cluster/membership/events.ts";
 import { hashName } from "../../../cluster/membership/incarnation-file.ts";
@@ -40,7 +41,9 @@ export class MemberHarness {
   readonly cluster: string;
   readonly probes: Probes;
   readonly events: MembershipEvent[] = [];
+  /** Each reported change of liveness: the member, and whether it is now up. */
   readonly changes: [NodeId, boolean][] = [];
+  /** Each reported change of a member's metadata. */
   readonly metas: [NodeId, string][] = [];
   sent: SentDatagram[] = [];
   /** The metadata that this node advertises. */

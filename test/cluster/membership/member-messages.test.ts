@@ -12,7 +12,11 @@ const meta = new Uint8Array([1, 2, 3]);
 const boot = 2 ** 52 - 1;
 const HEADER = { cluster: 2 ** 32 - 1, boot, incarnation: 65_537 };
 
-/** Each part with its encoding in hexadecimal, on which nodes of other versions rely. */
+/**
+ * Each part (one message in a datagram) with its encoding in hexadecimal, on which nodes of other
+ * versions rely. `boot` identifies one process of a node, "beats" carries heartbeats, and "want"
+ * requests the state of the listed members.
+ */
 const PARTS: readonly (readonly [Part, string])[] = [
   [{ kind: "ping", number: 2 ** 40 }, "01808080808020"],
   [{ kind: "pingRequest", number: 7, target: "n2" }, "0207026e32"],

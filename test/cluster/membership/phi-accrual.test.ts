@@ -50,6 +50,8 @@ describe("the normal model", () => {
     expect(Math.abs(computeNormalPhi(elapsed, 1000, 100) - expected)).toBeLessThanOrEqual(0.1);
   });
 
+  // `firstMs` is the interval that is assumed until one has been measured, and `pauseMs` is an
+  // acceptable pause that is added to the mean interval.
   const base = { window: 1000, firstMs: 1000, deviationMinMs: 100, pauseMs: 0, threshold: 8 };
 
   test("estimates phi after a single heartbeat", () => {

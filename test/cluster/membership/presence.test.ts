@@ -67,6 +67,7 @@ test("of two processes with the same name, the one that started later is rejecte
       onRejected: ({ code, message }) => rejections.push(`${code}: ${message}`),
     });
     await presence.start();
+    // The boot id of the other process. A process that started later has a higher id.
     const boot = isLater ? 1 : Number.MAX_SAFE_INTEGER;
     for (const incarnation of [10, 20, 30]) {
       const fields = { node: "me", incarnation, boot, meta: NO_META };

@@ -1,4 +1,5 @@
-// Tests the probes of one real member. The test plays the other members.
+// Tests the probes of one real member. The test plays the other members. A "helper" is a member
+// that is asked to probe indirectly, and a "want" message requests the state of the listed members.
 
 import { describe, expect, test } from "vitest";
 import type { NodeId } from "../../../cluster/runtime.ts";
@@ -25,6 +26,7 @@ async function runWithPeers(
   const me = new MemberHarness();
   await me.membership.start();
   for (const node of Object.keys(others)) me.deliver(node, me.createAlive(node, 1));
+  // The event kind "plain" means that a callback leaves no promises pending.
   const { scheduler } = me.time;
   const respond = (): void => {
     for (const sent of me.takeSent()) {
@@ -129,7 +131,7 @@ describe("a probe", () => {
     expect(await countLatePings("nacks")).toBeGreaterThan(await countLatePings("silent"));
   });
 
-  test("on behalf of another node relays the ack, or sends a nack before it ends", async () => {
+  test("on behalf of another node relays the ack, or sends a nack before the timeout", async () => {
     const me = await startWithSilentPeers("a", "b");
     me.takeSent();
     me.deliver("b", { kind: "pingRequest", number: 77, target: "a" });
@@ -170,7 +172,7 @@ describe("a probe", () => {
     expect(me.takeParts("alive")[0]).toMatchObject({ node: "me", incarnation: 1 });
   });
 
-  test("from a suspect is answered with the accusation (buddy system)", async () => {
+  test("from a suspected node is answered with the suspect message (buddy system)", async () => {
     const me = await startWithSilentPeers("a", "b");
     me.deliver("b", { kind: "suspect", node: "a", incarnation: 1, by: "b" });
     me.takeSent();

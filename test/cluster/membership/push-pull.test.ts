@@ -1,5 +1,8 @@
 // Tests how a node's view of the members changes through other members' lists, across restarts, and
-// after a long time.
+// after a long time. A view is written as a state and an incarnation, such as "alive 11".
+//
+// An "exchange" message begins a member list: a "welcome" list admits a joining node, and a "plain"
+// list needs no response. A boot id (`boot`) identifies one process of a node.
 
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";
@@ -53,7 +56,7 @@ describe("merging another member's list (memberlist's MergeState)", () => {
     expect(me.describeMember("me")).toBe(`alive ${ownIncarnation + 4}`);
   });
 
-  test("does not gossip the members that it learned from its welcome", async () => {
+  test("does not gossip the members that it learned of when it was admitted", async () => {
     const me = await startMember({ seeds: ["x"] });
     const header = { kind: "exchange", list: "welcome" } as const;
     // The node ignores messages until it has been admitted.

@@ -130,6 +130,7 @@ describe("settings", () => {
     [{ probeIntervalMs: 0 }, /probeIntervalMs must be greater than 0, got 0/],
     [{ gossipNodes: Number.NaN }, /gossipNodes must be greater than 0, got NaN/],
     [{ probeTimeoutMs: 1000 }, /less than probeIntervalMs/],
+    // A timer that is late by the fraction `stallShare` of the probe interval counts as a stall.
     [{ probeTimeoutMs: 900 }, /stallShare must be less than 0.0?999.*, got 0.25/],
     [{ datagramBytes: 100 }, /at least 512/],
     [{ phiModel: "gamma" as "normal" }, /"exponential" or "normal"/],

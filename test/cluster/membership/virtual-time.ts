@@ -19,6 +19,7 @@ export function createVirtualTime(): VirtualTime {
     clock: { nowMs: () => scheduler.nowUs / 1000, wallMs: () => scheduler.nowUs / 1000 },
     timers: {
       after: (delayMs, callback) => {
+        // The event kind "plain" means that the callback leaves no promises pending.
         const handle = scheduler.schedule(delayMs * 1000, callback, "plain");
         return () => scheduler.cancel(handle);
       },

@@ -16,6 +16,10 @@ import { createEvenRing, createRacks } from "../ring/clusters.ts";
 
 const NODES = createRacks([1, 1]).map((node, i) => ({ ...node, id: `n${i + 1}` }));
 const RING = createEvenRing(NODES, ["n1", "n2"]);
+/**
+ * Returns a cluster's initial ownership. Its founding id (`founding`) is a checksum of the initial
+ * ring, which distinguishes clusters with the same name. Clients send the id 0.
+ */
 const createOwnership = (ring: Ring, cluster = "here"): Ownership =>
   foundingOwnership(cluster, ring, ["n1"]);
 const createDataKeyspace = (settings: Partial<KeyspaceSettings> = {}) =>
@@ -179,7 +183,7 @@ describe("a node is refused, and both sides report the reason", () => {
       { keyspaces: [createDataKeyspace({ quorum: "sloppy" })], ring: RING },
       "its keyspace data has quorum sloppy, not strict",
     ],
-  ])("if it differs in its %s", async (reason, options, text) => {
+  ])("if it is incompatible (reason: %s)", async (reason, options, text) => {
     const network = new TestNetwork();
     const inside = network.addNode("n1", { ring: RING });
     const outside = network.addNode("n2", { seeds: ["n1"], ...options });

@@ -21,7 +21,10 @@ const SETTINGS = createAutoscale({
 });
 const NOW_MS = 100_000;
 
-/** A node's capacity, rack and load. `requests` is null if the node has sent no load report. */
+/**
+ * A node's capacity, rack and load. `requests` is null if the node has sent no load report. In a
+ * decision, `need` is the capacity that the load requires, and `which` lists the nodes to remove.
+ */
 type NodeRow = readonly [capacity: number, rack: string, requests: number | null, bytes?: number];
 
 interface Scenario {
@@ -96,7 +99,7 @@ describe("the autoscaler", () => {
     ],
     ["adds a node if there are fewer than the minimum", { nodes: createEvenNodes(1, 1) }, "add", 1],
     [
-      "adds a node if there are fewer than replicas",
+      "adds a node if there are fewer nodes than replicas",
       { nodes: createEvenNodes(2, 1), replicas: 3 },
       "add",
       1,

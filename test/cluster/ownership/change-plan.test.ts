@@ -25,6 +25,10 @@ const RING = planRing(FIVE_NODES, { a: 3 });
 const DATA = createKeyspace({ name: "data", replicas: { a: 3 } });
 const NEW_NODE = { id: "a6", capacity: 1, rack: "r6", dc: "a" };
 
+/**
+ * Plans a change. In a request, `leave` lists nodes that hand over their data, and `gone` lists
+ * nodes that are permanently lost with their data.
+ */
 function planRequest(request: ChangeRequest, ring = RING, keyspaces = [DATA]) {
   const voters = ring.nodes.slice(0, 3).map(({ id }) => id);
   return planChange({ ring, voters }, keyspaces, request, new Random(2));
@@ -36,6 +40,7 @@ describe("a requested ring change", () => {
   test("has a preview with the resulting nodes and the fraction of data that moves", () => {
     const { preview, change } = planRequest({ join: [NEW_NODE] });
     expect(formatNodeIds(preview)).toBe("a1 a2 a3 a4 a5 a6");
+    // `movedShare` is the fraction of the ring that changes owner, and `idealShare` its minimum.
     expect(preview.idealShare).toBeCloseTo(1 / 6);
     expect(preview.movedShare).toBeGreaterThan(0.1);
     expect(preview.movedShare).toBeLessThan(0.25);
@@ -150,7 +155,7 @@ describe("a ring change that would lose replicas", () => {
     expect(change.gone).toEqual(["a1", "a2", "a3"]);
   });
 
-  test("counts the loss of a local quorum only if that has more than one node", () => {
+  test("reports the loss of a local quorum only if the quorum has several nodes", () => {
     const twoDcNodes = [...createNodes(4), ...createNodes(4, "b")];
     const wide = createKeyspace({ name: "wide", replicas: { a: 3, b: 3 } });
     const ring = planRing(twoDcNodes, wide.replicas);

@@ -1,5 +1,7 @@
 // Tests a ring change under load, step by step. The test notifies the real nodes of each step one
-// after another, so that some are always a step behind.
+// after another, so that some are always a step behind. The steps are "transfer" (keys are copied),
+// "switch" (the new ring takes over) and "stable". Each has its own ownership: the ring, the change
+// in progress, and an epoch.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterClient } from "../../../cluster/client.ts";
@@ -224,7 +226,7 @@ test("a coordinator with a stale ring fails, and learns the ring from the replic
   });
 });
 
-test("pending requests fail at once when the epoch changes, and report their fate", async () => {
+test('pending requests fail at once on a new epoch, with "unknown" only for writes', async () => {
   const options = { nodes: { dc1: 4 }, members: 3 };
   await runInCluster(options, async (cluster) => {
     const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);

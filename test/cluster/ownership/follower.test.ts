@@ -21,7 +21,13 @@ interface FollowerHarnessOptions {
   readonly replicas?: number;
 }
 
+/**
+ * Runs a Follower, which keeps one node's copy of the ownership (the ring, its epoch and any change
+ * in progress) up to date. `heardOf` reports another node's epoch to the follower, `take` delivers
+ * a message, and an "ask" message requests a newer ownership.
+ */
 class FollowerHarness {
+  /** The epochs that the follower has adopted, in order. */
   readonly adopted: number[] = [];
   readonly sent: { to: string; body: OwnershipMessageBody }[] = [];
   readonly disk: MemoryDisk;
@@ -53,6 +59,7 @@ class FollowerHarness {
       introduction: createIntroduction(node, undefined, [createDataKeyspace(replicas)]),
       send: (to, body) => this.sent.push({ to, body }),
       adopt: ({ epoch }) => this.adopted.push(epoch),
+      // The node has no unfinished work, and no old data to move aside (`letGo`).
       whyBusy: () => undefined,
       letGo: () => true,
       watch: () => {},

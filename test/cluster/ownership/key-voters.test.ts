@@ -20,6 +20,7 @@ const OPTIONS = {
   client: { attemptsMax: 4 },
 } as const;
 
+/** Plans a ring of the nodes `ids`. `gone` lists nodes that are permanently lost. */
 function createChangePlanner(
   cluster: SmallCluster,
   ids: readonly string[],

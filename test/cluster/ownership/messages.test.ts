@@ -11,9 +11,16 @@ import {
 } from "../../../cluster/ownership/ownership-messages.ts";
 import { fuzzMessages } from "../wire/damaged-messages.ts";
 
+/**
+ * `founding` is a checksum of the initial ring, which distinguishes clusters with the same name.
+ */
 const header = { cluster: "c", founding: 300 };
 
-/** Each message with its encoding in hexadecimal, on which nodes of other versions rely. */
+/**
+ * Each message with its encoding in hexadecimal, on which nodes of other versions rely. "ask"
+ * requests the ownership (the ring and its epoch), and "deliver" returns it. "poll" requests a
+ * node's progress in a ring change, and "polled" returns it, with any unfinished work in `whyBusy`.
+ */
 const MESSAGES: readonly (readonly [OwnershipMessage, string])[] = [
   [{ kind: "ask", ...header, epoch: 0 }, "010163ac0200"],
   [{ kind: "deliver", ...header, text: "é x" }, "020163ac0204c3a92078"],
@@ -48,6 +55,7 @@ describe("ownership messages", () => {
 });
 
 describe("load messages", () => {
+  // The autoscaler dismisses a node before it stops the node's machine.
   const load = { requestsPerSecond: 299.6, storedBytes: 2 ** 40 };
   const report: LoadReport = { kind: "report", cluster: "c", ...load, dismissalState: "done" };
 

@@ -17,6 +17,8 @@ import { createEvenRing, createRacks } from "../ring/clusters.ts";
 const nodes = createRacks([1, 1, 1]);
 const ring = createEvenRing(nodes, ["a0-0", "a1-0", "a2-0", "a0-0"]);
 const nextRing = createEvenRing(nodes.slice(0, 2), ["a0-0", "a1-0", "a1-0", "a0-0"], 2);
+// An ownership is the ring, its voters and epoch, and any change in progress. In a change, `gone`
+// lists the nodes that are permanently lost.
 const founding = foundingOwnership("test", ring, ["a0-0", "a1-0", "a2-0"]);
 const changing = beginChange(founding, { ring: nextRing, voters: ["a1-0"], gone: ["a2-0"] });
 
@@ -40,8 +42,8 @@ test.each([
   ["a missing first epoch", () => encodeWithOverrides({ firstEpoch: undefined })],
   ["an epoch before the first epoch", () => encodeWithOverrides({ firstEpoch: 9 })],
   ["an unknown step", () => encodeWithOverrides({ step: "soon" })],
-  ["the step stable with a change", () => encodeWithOverrides({ step: "stable" })],
-  ["the step transfer without a change", () => encodeWithOverrides({ change: null })],
+  ['the step "stable" with a change in progress', () => encodeWithOverrides({ step: "stable" })],
+  ['the step "transfer" without a change in progress', () => encodeWithOverrides({ change: null })],
   ["a ring that is not a string", () => encodeWithOverrides({ ring: 3 })],
   ["an invalid ring", () => encodeWithOverrides({ ring: "{}" })],
   ["an empty list of voters", () => encodeWithOverrides({ voters: [] })],
@@ -49,7 +51,7 @@ test.each([
   ["a voter that is not in the ring", () => encodeWithOverrides({ voters: ["a9-9"] })],
   ["a change that is not an object", () => encodeWithOverrides({ change: "x" })],
   [
-    "a list of gone nodes that is not an array",
+    "a list of lost nodes (`gone`) that is not an array",
     () => encodeWithOverrides({ change: { ring: "", voters: [], gone: 1 } }),
   ],
 ])("decoding an ownership rejects %s", (_, text) => {
@@ -68,6 +70,7 @@ test("arbitrary text is either rejected, or decoded as a valid ownership", () =>
   });
 });
 
+// An introduction is a node's name and settings, which it sends when it requests admission.
 test("arbitrary text is either rejected, or decoded as a valid introduction", () => {
   const keyspaces = { ks: { replicas: "a 3", policy: "dvv" }, other: {} };
   const introduction = encodeIntroduction({ node: "n1", ring: "8 fixed partitions", keyspaces });

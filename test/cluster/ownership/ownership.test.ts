@@ -35,8 +35,9 @@ function planRing(before: Ring | undefined, nodes: readonly RingNode[], kind: st
 }
 
 /**
- * Returns an initial ownership, followed by the three steps of a change to the nodes `after`. The
- * invariants I1 to I3 in the titles below are defined in cluster/ownership/ownership.ts.
+ * Returns an initial ownership, followed by the three steps of a change to the nodes `after`:
+ * "transfer", "switch" and "stable". `gone` lists nodes that are permanently lost. The invariants
+ * I1 to I3 in the titles below are defined in cluster/ownership/ownership.ts.
  */
 function createChangeSteps(
   before: readonly RingNode[],
@@ -79,7 +80,7 @@ describe("a change of the ring", () => {
     expect(() => abandonRingChange(switched)).toThrow("I3");
   });
 
-  test("has the nodes of both rings as members, except those that are gone", () => {
+  test("has the nodes of both rings as members, except permanently lost nodes", () => {
     const [, leaving] = createChangeSteps(FIVE_NODES, FOUR_NODES, "fixed", ["a2-0"]);
     expect(listRingNodes(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1", "a2-0"]);
     expect(listChangeMembers(leaving!)).toEqual(["a0-0", "a0-1", "a1-0", "a1-1"]);

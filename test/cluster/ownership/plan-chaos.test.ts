@@ -1,5 +1,5 @@
-// Simulates operators who change the ring concurrently, under faults, and checks the ownership that
-// each node adopts.
+// Simulates operators who change the ring concurrently, under faults, and checks the ownership (the
+// ring, its epoch and the step of any change) that each node adopts.
 
 import { expect, test } from "vitest";
 import { isNightly, upTo } from "../simulation/run-scenario.ts";
@@ -22,8 +22,10 @@ test("epochs are unique, steps wait for all members, and every change finishes",
 });
 
 test.each([
+  // With this bug, a step of a ring change ends before all members have learnt of it.
   ["step-before-all-know", /^step \d+ ended while n\d was still at epoch \d+$/],
-  // With this bug, the next voters never receive the ownership on which they must vote.
+  // With this bug, a majority of only the old voters is accepted, so the new voters never receive
+  // the ownership on which they must vote.
   ["consensus-one-majority", /^no ring change could be started after the faults ended$/],
 ])("the injected bug %s is detected", async (planted, expected) => {
   let violations: readonly string[] = [];

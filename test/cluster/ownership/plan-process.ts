@@ -1,4 +1,6 @@
-// A minimal node that only tracks the ring ownership and votes on changes to it.
+// A minimal node that only tracks the ring ownership (the "plan") and votes on changes to it. Its
+// Follower keeps the node's copy of the ownership up to date, and its Steward drives ring changes
+// from step to step.
 
 import { createIntroduction } from "../../../cluster/ownership/admission.ts";
 import { Follower } from "../../../cluster/ownership/follower.ts";
@@ -13,9 +15,11 @@ import type { NodeId, Runtime } from "../../../cluster/runtime.ts";
 import type { openStore } from "../../../cluster/simulation/world/stores.ts";
 
 interface PlanProcessOptions {
+  /** The initial ownership. Undefined for a node that must fetch the ownership from its seeds. */
   readonly founding: Ownership | undefined;
   readonly seeds: readonly NodeId[];
   readonly openEngine: () => ReturnType<typeof openStore>;
+  /** Called whenever the node adopts an ownership. */
   readonly adopted: (ownership: Ownership) => void;
   readonly isUp: (node: NodeId) => boolean;
 }
@@ -54,6 +58,7 @@ export class PlanProcess {
         this.#readyAtMs = runtime.clock.nowMs() + busyMs;
       },
       whyBusy: () => this.#getBusyReason(),
+      // The node has no data from an earlier membership to move aside.
       letGo: () => true,
       watch,
       onPolled: (from, epoch, why) => this.steward?.onPolled(from, epoch, why),
@@ -89,6 +94,7 @@ export class PlanProcess {
       this.steward.start();
     };
     if (this.follower.current !== undefined) startVoting();
+    // Report that the seeds have epoch 1, so that the follower requests the ownership from them.
     else for (const seed of this.#options.seeds) this.follower.heardOf(seed, 1);
   }
 

@@ -1,5 +1,5 @@
-// A simulated cluster whose nodes only agree on the ring ownership, while faults are injected and
-// simulated operators request ring changes.
+// A simulated cluster whose nodes only agree on the ring ownership (the "plan"), while faults are
+// injected and simulated operators request ring changes.
 
 import { ClusterError } from "../../../cluster/errors.ts";
 import {
@@ -38,6 +38,7 @@ export interface PlanChaosResult {
   readonly abandoned: number;
   /** The number of rejected requests, by error code. */
   readonly refused: Readonly<Record<string, number>>;
+  /** How often each coverage probe was reached, by label. */
   readonly marks: Readonly<Record<string, number>>;
 }
 
@@ -157,10 +158,20 @@ export async function runPlanChaos(
   await world.run(chaosMs, QUIET_MS);
   if (failures.length > 0) throw failures[0];
   const violations = [...checker.violations, ...world.errors.map(({ message }) => message)];
-  const finalOwnerships = ids.map((id) => processes.get(id)!.follower.current);
-  const newest = finalOwnerships.reduce((a, b) => ((b?.epoch ?? 0) > (a?.epoch ?? 0) ? b : a))!;
   if (!operators.isFinalChangeDone)
     violations.push("no ring change could be started after the faults ended");
+  violations.push(...checkConvergence(ids, processes));
+  return { violations, ...operators.getCounts(), marks: world.probes.marks() };
+}
+
+/** Checks that the last ring change has finished, and that all its members have adopted it. */
+function checkConvergence(
+  ids: readonly NodeId[],
+  processes: ReadonlyMap<NodeId, PlanProcess>,
+): string[] {
+  const violations: string[] = [];
+  const finalOwnerships = ids.map((id) => processes.get(id)!.follower.current);
+  const newest = finalOwnerships.reduce((a, b) => ((b?.epoch ?? 0) > (a?.epoch ?? 0) ? b : a))!;
   if (newest.step !== "stable")
     violations.push(`the ring change at epoch ${newest.epoch} never finished`);
   for (const node of newest.ring.nodes) {
@@ -168,7 +179,7 @@ export async function runPlanChaos(
     if (epoch !== newest.epoch)
       violations.push(`${node.id} ended at epoch ${epoch}, expected ${newest.epoch}`);
   }
-  return { violations, ...operators.getCounts(), marks: world.probes.marks() };
+  return violations;
 }
 
 /** Returns a disk-loss fault for half of the seeds. */
@@ -190,6 +201,7 @@ interface OperatorOptions {
 
 /**
  * Simulated operators, who request a new set of members from a random node, or abandon a change.
+ * They call the node's Steward, the component that drives ring changes.
  */
 class Operators {
   readonly #options: OperatorOptions;

@@ -1,5 +1,6 @@
 // Scenarios from Riak's test suite (riak_test) in which nodes join and leave, run on full cluster
-// nodes. Each title begins with the name of the Riak test.
+// nodes. Each title begins with the name of the Riak test. In a change request, `gone` lists nodes
+// that are permanently lost. The steward is the node that drives a change, like Riak's claimant.
 
 import { describe, expect, test } from "vitest";
 import type { ClusterError } from "../../../cluster/errors.ts";

@@ -1,4 +1,6 @@
-// Ring changes as an operator requests them, on full cluster nodes.
+// Ring changes as an operator requests them, on full cluster nodes. A change has the steps
+// "transfer" (keys are copied), "switch" (the new ring takes over) and "stable". A node that is
+// declared "gone" is permanently lost with its data, so the change does not wait for it.
 
 import { expect, test } from "vitest";
 import type { ClusterNode } from "../../../cluster/node.ts";
@@ -25,6 +27,7 @@ test("a dry run reports the data that would move, and changes nothing", async ()
     const node = getNode(cluster, "n2");
     const request = { join: [cluster.ringNodes[4]!] };
     const preview = await node.changeRing(request, { dryRun: true });
+    // `idealShare` is the smallest fraction of the ring that must change owner.
     expect(preview).toMatchObject({ idealShare: 1 / 5, losses: [] });
     expect(preview.nodes).toHaveLength(5);
     await cluster.sleep(2000);
@@ -102,6 +105,7 @@ test("the status lists the nodes that a change waits for, excluding gone nodes",
     const status = await node.changeStatus();
     expect(status).toMatchObject({ epoch: 2, step: "transfer" });
     expect(status.forMs).toBeGreaterThan(8000);
+    // `says` is the node's own description of its remaining work: n5 is still copying its keys.
     expect(status.waitsFor).toEqual([
       { node: "n4", why: "silent" },
       { node: "n5", why: "busy", says: "it takes over keys that will be its own" },
@@ -126,8 +130,8 @@ test("a lost data centre can be removed with force, and the rest keep serving", 
     await client.put("data", bytes("k"), bytes("v"));
     cluster.kill("n4");
     const node = getNode(cluster, "n1");
-    const asked = node.changeRing({ gone: ["n4"] });
-    await expect(asked).rejects.toMatchObject(matchChangeError("requires 1 replica in dc2"));
+    const unforced = node.changeRing({ gone: ["n4"] });
+    await expect(unforced).rejects.toMatchObject(matchChangeError("requires 1 replica in dc2"));
     const { losses } = await node.changeRing({ gone: ["n4"], force: true });
     expect(losses).toHaveLength(1);
     for (let i = 0; i < 100 && node.ownership.step !== "stable"; i++) await cluster.sleep(200);

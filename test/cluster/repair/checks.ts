@@ -1,4 +1,5 @@
-// Named checks of anti-entropy. For each check, planted.test.ts has a planted bug that fails it.
+// Named checks of anti-entropy. For each check, planted.test.ts has a planted bug that fails it. An
+// exchange repairs two replicas in both directions, and a pull only copies from the peer.
 
 import { expect } from "vitest";
 import { MemoryDisk } from "../../../engines/storage/memory-disk.ts";

@@ -1,4 +1,6 @@
-// Two nodes compare a partition and repair the differences, by an exchange or by a pull.
+// Two nodes compare a partition and repair the differences: in both directions (an exchange), or
+// only by copying from the peer (a pull). A report's `end` is the outcome: "partly" means that some
+// differences remain, and "other-plan" that the nodes have different rings or replication rules.
 
 import { describe, expect, test } from "vitest";
 import { splitIntoPartitions } from "../../../cluster/repair/key-index.ts";
@@ -122,7 +124,7 @@ describe("an exchange", () => {
     expect(await a.readContents()).toEqual(await b.readContents());
   });
 
-  test("ends cleanly on a timeout, a different plan, an unready index or a stop", async () => {
+  test("ends cleanly on a timeout, a different ring, an unready index or a stop", async () => {
     const [network, a, b] = await openTwoNodes({ seed: 5, delayMaxMs: 1 });
     const [partition] = network.partitions;
     await a.put("k1", "v");
@@ -139,6 +141,7 @@ describe("an exchange", () => {
     b.data.get = () => {
       throw new EngineError("ENGINE_IO", "the disk is not responding");
     };
+    // Mark the key as dirty. The index is not ready until it has read the key again.
     b.index.doubt(bytes("k1"));
     expect(await network.runUntil(a.entropy.compare("exchange", "b", partition!))).toMatchObject({
       end: "not-ready",

@@ -1,5 +1,9 @@
 // Every set of replicas that counts as enough for a rebuild must hold every acknowledged write that
 // the rebuilding replica may have lost.
+//
+// A source is "whole" if it has all its data, "founding" if it is an empty replica of a new
+// cluster, "salvaged" if it has only what it could recover after a loss, and otherwise
+// "rebuilding".
 
 import { describe, expect, test } from "vitest";
 import { areFounders, hasEnoughSources } from "../../../cluster/repair/completeness.ts";
@@ -71,7 +75,7 @@ describe.each([
   });
 });
 
-test("an incomplete source counts only if all sources have salvaged and been pulled", () => {
+test("incomplete sources suffice only if all were pulled and none is still rebuilding", () => {
   const [self, a, b, c, d] = createReplicas({ dc1: 5 });
   const others = [a!, b!, c!, d!];
   const pulled = new Map<string, CompletenessState>([

@@ -1,4 +1,5 @@
-// Recovery from bit rot on the disk of a node.
+// Recovery from bit rot on the disk of a node. The event "store-set-aside" means that a corrupt
+// store was replaced by an empty one. The marker file WHOLE means that a store has all its data.
 
 import { describe, expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";

@@ -43,6 +43,7 @@ describe("the examples of docs/anti-entropy.md", () => {
   test("the TREES file decodes and re-encodes to the same bytes", () => {
     const files = new MemoryDisk(new Map([["/index/TREES", readHexBlock("trees")]])).mount();
     const folder = new IndexFolder(files, "/index");
+    // `claim` loads the saved trees, and `release` saves them.
     const [tree, ...others] = folder.claim()!;
     expect(others).toEqual([]);
     expect(tree!.partition.isSame(new Partition(9, 100))).toBe(true);
@@ -56,6 +57,7 @@ describe("the examples of docs/anti-entropy.md", () => {
     expect(request).toEqual({
       kind: "list",
       number: 7,
+      // The epoch of the ring, and the hash of the replication rule.
       plan: { epoch: 5, rule: 99 },
       partition: new Partition(9, 100),
       spans: [

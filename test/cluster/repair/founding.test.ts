@@ -1,4 +1,6 @@
-// A new cluster whose nodes are slow, or start at different times.
+// A new cluster whose nodes are slow, or start at different times. A founder is a node that is
+// empty because the cluster is new, and not because it lost its disk. In a rebuild event,
+// `isCertain` means that the replica is known to have all acknowledged writes.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -80,6 +82,7 @@ test("nodes that start late and find no keys report no data loss", async () => {
 
 test("losing two of three disks is not mistaken for a new cluster if copying is slow", async () => {
   const { done, options } = observeRebuilds();
+  // `upkeepBytesPerSecond` limits background traffic, including the copying of keys.
   await runInCluster({ ...options, upkeepBytesPerSecond: 20_000 }, async (cluster) => {
     const client = cluster.client();
     for (let i = 0; i < 50; i++) await client.put("data", bytes(`${i}`), new Uint8Array(1000));

@@ -10,7 +10,7 @@ const antiEntropy = { intervalMs: 3000, confirmMs: 100, longestWriteMs: 1000 };
 test("a node with a full disk rejects only writes, and recovers once space is freed", async () => {
   const events: NodeEvent[] = [];
   const options = { engine: "hashlog", nodes: { dc1: 3 }, antiEntropy };
-  await runInCluster({ ...options, onEvent: (it) => events.push(it) }, async (cluster) => {
+  await runInCluster({ ...options, onEvent: (event) => events.push(event) }, async (cluster) => {
     const machine = cluster.world.machines.get("n2")!;
     machine.limitDisk(100);
     // Writes succeed even if the node with the full disk coordinates them.

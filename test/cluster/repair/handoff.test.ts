@@ -28,6 +28,7 @@ test("after a ring change, each key is stored only on its owners", async () => {
   let handedOffKeys = 0;
   const handoffTimesMs: number[] = [];
   const onEvent = (event: NodeEvent): void => {
+    // This event reports keys that a node has handed off and then deleted.
     if (event.kind !== "given-back") return;
     handedOffKeys += event.keys;
     handoffTimesMs.push(event.atMs);
@@ -75,13 +76,15 @@ async function runStrayCopyScenario(planted: readonly string[]): Promise<string[
 }
 
 test("a fallback node hands off a key before deleting it, even without a hint", async () => {
+  // Planted bugs: "no-hints" stores no hints, and "give-back-unasked" deletes keys without sending
+  // them to their owners first.
   expect(await runStrayCopyScenario(["no-hints"])).toHaveLength(3);
   expect(await runStrayCopyScenario(["no-hints", "give-back-unasked"])).toEqual([]);
 });
 
 /**
- * A member misses a delete, is declared gone, and rejoins after the tombstone was removed. Returns
- * the nodes that hold the deleted key at the end.
+ * A member misses a delete, is declared permanently lost (`gone`), and rejoins after the tombstone
+ * was removed. Returns the nodes that hold the deleted key at the end.
  */
 async function runRejoinScenario(planted: readonly string[]): Promise<string[]> {
   let held: string[] = [];
@@ -114,5 +117,6 @@ async function runRejoinScenario(planted: readonly string[]): Promise<string[]> 
 
 test("a member that rejoins the ring does not resurrect a deleted key", async () => {
   expect(await runRejoinScenario([])).toEqual([]);
+  // With this planted bug, a node that rejoins the ring keeps its old data.
   expect(await runRejoinScenario(["old-members-keep-all"])).not.toEqual([]);
 });

@@ -74,6 +74,7 @@ describe.each(PARTITIONS.map((partition) => [String(partition), partition] as co
         expect(expected.map((_, node) => tree.sumOf(level, node))).toEqual(expected);
       }
       expect(tree.keys).toBe(keys.size);
+      // `fitted` reduces the number of leaves if that suits the number of keys better.
       const fitted = tree.fitted();
       expect(fitted.level).toBeLessThanOrEqual(tree.level);
       for (let node = 0; node < 2 ** fitted.level; node++) {

@@ -1,4 +1,6 @@
 // When a node trusts the index that it finds on disk at startup, and when it rebuilds the index.
+// `doubt` marks a key as dirty: its index entry may not match its record. `release` saves the hash
+// trees in the file TREES, and `claim` loads them and deletes that file.
 
 import assert from "node:assert";
 import { describe, expect, test } from "vitest";

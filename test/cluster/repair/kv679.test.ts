@@ -13,6 +13,7 @@ import {
 
 const KEY = "k";
 const GRACE_MS = 2000;
+/** `requestMemory: 0` keeps no request ids of overwritten writes for deduplication. */
 const options: SmallClusterOptions = {
   keyspace: { quorum: "sloppy", requestMemory: 0 },
   client: { timeoutMs: 500 },
@@ -153,6 +154,11 @@ async function findFallbackNode(cluster: SmallCluster): Promise<string> {
 
 const twoReplicas = { ...options, keyspace: { ...options.keyspace, replicas: { dc1: 2 } } };
 
+// The planted bugs:
+//  - no-epochs: a replica that lost its data keeps its actor id, and reuses counter values.
+//  - merge-keeps-epoch: a replica reuses its older actor epoch from the client's context.
+//  - reap-asks-replicas-alone: a tombstone is removed without consulting the fallback nodes.
+//  - reap-after-time: a tombstone is removed after the grace period, without consulting any node.
 describe.each<[string, Script, SmallClusterOptions, string[], string[][]]>([
   ["kv679_dataloss", dataloss, options, ["bob", "jon", "phil"], [["no-epochs"]]],
   [

@@ -1,4 +1,6 @@
-// Nodes that have lost their disks rebuild their data from the other replicas.
+// Nodes that have lost their disks rebuild their data from the other replicas. The marker file
+// WHOLE means that a store has all its data. In a rebuild event, `isCertain` means that the replica
+// is known to have all acknowledged writes.
 
 import { expect, test } from "vitest";
 import type { NodeEvent } from "../../../cluster/node-parts.ts";
@@ -77,7 +79,7 @@ test.each([
   [2, []],
   [1, ["LOCK", "lost+found", "MANIFEST.tmp"]],
 ])(
-  "a WHOLE marker without data is not trusted at start %i, with %j left",
+  "a WHOLE marker without data is not trusted (%i restarts, leftover files %j)",
   async (restarts, leftoverFiles) => {
     const events: RebuildEvent[] = [];
     const onEvent = collectFinishedRebuilds(events);

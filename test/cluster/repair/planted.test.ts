@@ -7,15 +7,25 @@ const SEEDS = 4;
 
 /** Pairs of a planted bug and the check that must catch it. */
 const PLANTED: readonly (readonly [string, string])[] = [
+  // Deleted keys are left out of the comparison.
   ["entropy-omits-deletes", "replicas converge"],
+  // The hash of an overwritten record stays in its leaf's sum.
   ["entropy-adds-only", "the index matches the data"],
+  // Keys whose index entries may be wrong are not marked as dirty.
   ["entropy-doubt-ignored", "the index matches the data"],
+  // A deeper tree that is being built misses concurrent changes.
   ["entropy-growth-forgets", "trees grow correctly during writes"],
+  // An index that is being built misses the keys written during its scan.
   ["entropy-build-forgets", "an index is built correctly during writes"],
+  // A difference is repaired at once, without waiting to confirm that it persists.
   ["entropy-unconfirmed", "in-flight writes are not repaired"],
+  // The index does not learn of repairs.
   ["entropy-repair-unseen", "a second round transfers nothing"],
+  // An exchange fetches versions, but never sends any.
   ["entropy-one-way", "replicas converge"],
+  // A scan of the index drops the last entry of each chunk.
   ["entropy-page-short", "a pull copies every key"],
+  // A leaf is compared where the sum of a subtree should be.
   ["entropy-coarse-wrong", "trees of different depth list only the leaves that differ"],
 ];
 

@@ -46,7 +46,8 @@ test("the space used by a queue workload does not grow over time", async () => {
   const long = await runQueue(180, graceMs);
   expect(long.records).toBeLessThan(1.3 * short.records);
   expect(long.bytes).toBeLessThan(1.3 * short.bytes);
-  // A tombstone stays until the first survey, then for the grace period and a few polls.
+  // A tombstone stays until all nodes have confirmed it, and then for the grace period (`graceMs`)
+  // and a few of the reaper's polling intervals.
   expect(long.records).toBeLessThan((NODES * 3 * graceMs) / WRITE_INTERVAL_MS);
   expect((await runQueue(60, 600_000)).records).toBe(60 * NODES);
 });

@@ -123,6 +123,9 @@ const fallbackDown: Scenario = async (cluster) => {
   await cluster.restart(fallback);
 };
 
+// With the planted bugs, the reaper removes a tombstone after consulting no node (reap-after-time),
+// only the nodes that are up (reap-asks-who-is-up), or only the primary replicas
+// (reap-asks-replicas-alone).
 describe.each<[string, readonly [Scenario, Quorum], string[]]>([
   ["replica", [replicaDown, "strict"], ["reap-after-time", "reap-asks-who-is-up"]],
   ["fallback node", [fallbackDown, "sloppy"], ["reap-after-time", "reap-asks-replicas-alone"]],

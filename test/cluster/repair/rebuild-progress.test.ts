@@ -10,6 +10,7 @@ import { fuzz } from "../../support/fuzz.ts";
 import { bytes, runInCluster, type SmallCluster } from "../replication/small-cluster.ts";
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
+/** The longest time that a write can be in progress. A rebuild waits at least this long. */
 const LONGEST_WRITE_MS = 4000;
 const STORE = "/node/keyspaces/data";
 
@@ -72,7 +73,7 @@ async function restart(
 }
 
 describe.each(RESTARTS)("at durability %s, after %s", (durability, stopMethod) => {
-  test("a rebuild finishes even if no uptime is as long as the longest write", async () => {
+  test("a rebuild finishes even if each uptime is shorter than LONGEST_WRITE_MS", async () => {
     await runAfterDiskLoss(durability, async (fixture) => {
       fixture.cluster.setBelievedUp("n3", true);
       for (let i = 0; i < 6 && !isDone(fixture.events); i++) {
@@ -189,6 +190,7 @@ describe("the progress file", () => {
   const progress = new RebuildProgress();
   progress.useRing(3);
   progress.addPull(partition, "n1");
+  // Founders are nodes that were empty because the cluster was new.
   progress.founders.add("n3");
   const file = progress.encode(1500);
 

@@ -11,13 +11,22 @@ const key = new Uint8Array([1, 2, 3]);
 const empty = new Uint8Array(0);
 const header = {
   number: 2 ** 40,
+  // The epoch of the ring, and the hash of the replication rule.
   plan: { epoch: 5, rule: 2 ** 32 - 1 },
   partition: new Partition(2 ** 32 - 9, 100),
 };
 const number = 7;
 const maxHash = 2 ** 48 - 1;
 
-/** Each message with its encoding, which must stay compatible with nodes of other versions. */
+/**
+ * Each message with its encoding, which must stay compatible with nodes of other versions. The
+ * messages are defined in cluster/repair/repair-messages.ts.
+ *
+ * "sums" requests the sums of hash tree nodes, "list" the hashes in spans of offsets, "look" the
+ * keys at offsets, and "fetch" and "page" the versions of keys. "survey" requests confirmation of
+ * tombstones, and "drop" their removal. `term` changes when the responder restarts or transfers
+ * keys, and "founding" means that it is an empty replica of a new cluster.
+ */
 const MESSAGES: readonly (readonly [RepairMessage, string])[] = [
   [
     { kind: "sums", ...header, level: 0, nodes: [0] },

@@ -17,6 +17,7 @@ class ScheduleFixture {
   partitions = splitIntoPartitions({
     tokens: Uint32Array.from({ length: 16 }, (_, i) => i * 2 ** 28),
   });
+  /** The outcome that every fake exchange reports. */
   end: EndReason = "equal";
   /** The peak number of concurrent exchanges, per node ("a") and per node and peer ("a b"). */
   readonly peakConcurrency = new Map<string, number>();
@@ -37,6 +38,8 @@ class ScheduleFixture {
           await this.network.sleep(50);
           this.#count(id, -1);
           this.#count(`${id} ${peer}`, -1);
+          // `theirs` is the completeness state that the peer reported, which these tests do not
+          // use.
           const otherFields = { theirs: undefined, durationMs: 50 };
           return {
             keyspace: "data",

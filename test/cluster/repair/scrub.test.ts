@@ -8,6 +8,11 @@ import { bytes, type EntropyNode, SmallNetwork } from "./small-network.ts";
 const toText = (key: Uint8Array | undefined): string | undefined =>
   key && Buffer.from(key).toString();
 
+/**
+ * Returns a scrub that starts after the key `after`, and a list that receives its findings. The
+ * finding "other-hash" means that a record does not match its hash in the index. In the report of a
+ * round, `isWhole` means that the round covered every record.
+ */
 function createScrub(
   node: EntropyNode,
   { bytesPerSecond = 1e9, after }: { bytesPerSecond?: number; after?: Uint8Array } = {},
@@ -79,6 +84,7 @@ describe.each(["memory", "lsm", "hashlog"])("a scrub on the %s engine", (engine)
       ...["lost k0600", "malformed k0005", "other-hash k0400", "other-hash stray"],
     ]);
     expect(report).toMatchObject({ findings: 4, isWhole: true, records: 800 });
+    // Mark the keys as dirty, so that the index reads them again.
     for (const key of ["k0400", "k0600", "stray"]) node.index.doubt(bytes(key));
     await network.waitUntilReady(node);
     findings.length = 0;

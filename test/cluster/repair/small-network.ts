@@ -31,6 +31,7 @@ export interface NetworkOptions {
   /** The probability that a datagram is duplicated, from 0 to 1. */
   readonly duplication?: number;
   readonly delayMaxMs?: number;
+  /** The name of a bug to inject. */
   readonly planted?: string;
   readonly policy?: PolicyName;
   readonly engine?: string;
@@ -51,6 +52,7 @@ export class SmallNetwork {
   readonly events: AntiEntropyEvent[] = [];
   readonly errors: unknown[] = [];
   readonly partitions: Partition[];
+  /** How often each coverage probe was reached, by label. */
   readonly marks = new Map<string, number>();
   readonly #options: NetworkOptions;
 
@@ -165,8 +167,8 @@ export async function exchangeAll(
   return network.events.slice(first);
 }
 
-// One node of a small network. It has real engines on an in-memory disk and real versioning, and it
-// notifies the index of each change as the production replica does.
+// One node of a small network, which runs anti-entropy. It has real engines on an in-memory disk
+// and real versioning, and it notifies the index of each change as the production replica does.
 
 export class EntropyNode {
   readonly id: NodeId;
@@ -218,7 +220,9 @@ export class EntropyNode {
       index: this.index,
       budget: this.budget,
       watch,
+      // The epoch of the ring and the hash of the replication rule, on which both peers must agree.
       getPlanId: () => ({ epoch: 1, rule: 3 }),
+      // The maximum time between reading versions and sending them.
       dataMs: 60_000,
       send: (to, payload) => network.send(id, to, payload),
       onEvent: (event) => network.events.push(event),
@@ -239,6 +243,7 @@ export class EntropyNode {
       completeOptions({ ...common, dir: "/data", durability, writeGrouping: "tick" }),
     );
     const folder = new IndexFolder(fileSystem, "/index");
+    // Load the hash trees that a clean shutdown saved, if any.
     const saved = folder.claim();
     const undelayed = await module.open(
       completeOptions({ ...common, dir: folder.engineDir, durability: "memory" }),
@@ -290,6 +295,7 @@ export class EntropyNode {
 
   merge(key: Uint8Array, set: Uint8Array): Promise<void> {
     this.merges++;
+    // With this planted bug, the index does not learn of repairs.
     const skipsIndex = this.runtime.probes.isPlanted("entropy-repair-unseen");
     return this.change(
       key,
