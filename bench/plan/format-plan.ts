@@ -3,6 +3,7 @@
 import {
   formatCommand,
   formatCount,
+  formatCountWithNoun,
   formatDuration,
   formatRoughly,
 } from "../../reports/text/format.ts";
@@ -107,10 +108,6 @@ export function listFaultCommands(runs: readonly ExperimentRun[]): TimedCommand[
       ...(undo === undefined ? [] : [{ when: later, args: undo }]),
     ];
   });
-}
-
-function formatCountWithNoun(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
 function formatFactorLines(runs: readonly ExperimentRun[]): string[] {

@@ -1,6 +1,6 @@
 // Describes the plan of `engines`. The description is printed before measuring, and by a dry run.
 
-import { formatCount, formatRoughly } from "../../../reports/text/format.ts";
+import { formatCount, formatCountWithNoun, formatRoughly } from "../../../reports/text/format.ts";
 import { formatFactors } from "../../plan/format-plan.ts";
 import type { PlanDescription } from "../../run/benchmark.ts";
 import type { Scheduler } from "../../run/scheduler.ts";
@@ -61,8 +61,4 @@ function formatTrial({ contender: { store, settings }, repeat }: PlannedTrial): 
 
 function countRuns(trials: readonly PlannedTrial[]): number {
   return trials.reduce((sum, { planned }) => sum + planned.length, 0);
-}
-
-function formatCountWithNoun(number: number, noun: string): string {
-  return `${formatCount(number)} ${noun}${number === 1 ? "" : "s"}`;
 }

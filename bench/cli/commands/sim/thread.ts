@@ -15,6 +15,7 @@ import {
 import { systemClock } from "../../../../engines/storage/machine.ts";
 import { countSucceeded } from "../../../../reports/analysis/latencies.ts";
 import type { Row } from "../../../../reports/model/result.ts";
+import { formatCountWithNoun } from "../../../../reports/text/format.ts";
 import { Random } from "../../../../workloads/random.ts";
 import { OperationKind } from "../../../../workloads/workload.ts";
 import { Recorder } from "../../../measure/recorder.ts";
@@ -96,7 +97,8 @@ function formatShrinkAttempt(
   { seed, checker, attempts, plan, isFailing }: ShrinkAttempt,
   attemptsMax: number,
 ): string {
-  const size = `${plan.faults.length} faults and ${plan.operations.length} operations`;
+  const faults = formatCountWithNoun(plan.faults.length, "fault");
+  const size = `${faults} and ${formatCountWithNoun(plan.operations.length, "operation")}`;
   const result = isFailing ? "still fails" : "does not fail";
   const counter = `run ${attempts} of at most ${attemptsMax}`;
   return `seed ${seed}: ${checker} with ${size} ${result}, ${counter}`;
