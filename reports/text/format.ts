@@ -155,3 +155,8 @@ export function formatPercent(fraction: number): string {
   if (fraction < 1 && text === "100.00") return ">99.99 %";
   return `${text.replace(/\.00$/, "")} %`;
 }
+
+/** Formats a count with a noun whose plural ends in "s": `1 run`, `2,000 runs`. */
+export function formatCountWithNoun(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? "" : "s"}`;
+}
