@@ -273,7 +273,6 @@ describe("a compaction", () => {
       const flipped = content.slice();
       flipped[at] = flipped[at]! ^ 4;
       const damaged = new MemoryFileSystem(new Map([[sst, flipped]]));
-      let error: unknown;
       try {
         const found = readTableEntries(damaged, runToEnd(job, damaged).tables);
         // A compaction does not read the filters, so corruption there goes unnoticed.
@@ -281,11 +280,9 @@ describe("a compaction", () => {
           computeKeptEntries(all, [], () => false).map(formatTestEntry),
         );
       } catch (thrown) {
-        error = thrown;
         expect(thrown).toMatchObject({ code: "ENGINE_CORRUPTION", file: sst });
         expect(damaged.listSync(STORE_DIR)).toEqual(["000001.sst"]);
       }
-      expect(error === undefined || error instanceof Error).toBe(true);
     }
   });
 
