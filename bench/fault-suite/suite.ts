@@ -9,7 +9,7 @@
 import fs from "node:fs";
 import path from "node:path";
 import { ConformanceFailure } from "../../engines/conformance/expect.ts";
-import { EndFailure, HangFailure, launchChild } from "../../engines/conformance/process.ts";
+import { HangFailure, launchChild, ProcessExitFailure } from "../../engines/conformance/process.ts";
 import type { Durability, EngineModule, EngineOptions } from "../../engines/engine.ts";
 import type { Clock } from "../../engines/storage/machine.ts";
 import type { FaultName } from "../../reports/model/fault-kinds.ts";
@@ -237,7 +237,8 @@ class EngineFaultRunner {
       return await this.#sendRequest(request);
     } catch (error) {
       if (!(error instanceof ConformanceFailure)) throw error;
-      if (error instanceof EndFailure && error.isInterrupted) return { notTried: INTERRUPTED };
+      if (error instanceof ProcessExitFailure && error.isInterrupted)
+        return { notTried: INTERRUPTED };
       const outcome = error instanceof HangFailure ? "hang" : "crash";
       return { outcome, what: `case ${n}: ${error.message}` };
     }

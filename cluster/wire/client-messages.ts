@@ -71,7 +71,7 @@ export function writePut(message: PutMessage): void {
   writeOptional(value);
   writeOptional(context);
   writeId(message.id);
-  writeAttemptOrder(message);
+  writeRetryInfo(message);
   writeConsistency(message.consistency);
   writeFlag(message.wantsValues);
 }
@@ -111,7 +111,7 @@ export function writeCompareAndSet(message: CompareAndSetMessage): void {
   writeOptional(expected);
   writeOptional(value);
   writeId(message.id);
-  writeAttemptOrder(message);
+  writeRetryInfo(message);
 }
 
 export function readCompareAndSet(reader: ByteReader): CompareAndSetMessage {
@@ -190,11 +190,7 @@ function readHeader(reader: ByteReader): RequestHeader {
  * Writes the fields for deduplicating retries (`RetryInfo`). `aloneMs` is rounded down, so that the
  * time without a retry is not overestimated.
  */
-function writeAttemptOrder({
-  id,
-  openFrom,
-  aloneMs,
-}: RetryInfo & { readonly id: RequestId }): void {
+function writeRetryInfo({ id, openFrom, aloneMs }: RetryInfo & { readonly id: RequestId }): void {
   writer.number(id.number - openFrom);
   writer.number(Math.floor(aloneMs));
 }

@@ -68,7 +68,7 @@ export class HangFailure extends ConformanceFailure {
 }
 
 /** The process exited before it sent the expected line. */
-export class EndFailure extends ConformanceFailure {
+export class ProcessExitFailure extends ConformanceFailure {
   /**
    * Whether the process was stopped from outside, as when Ctrl-C signals all processes of a
    * terminal.
@@ -168,7 +168,8 @@ export function launchChild(
     },
     async nextLine(timeoutMs = DEFAULT_TIMEOUT_MS) {
       while (linesRead === lines.length) {
-        if (exitReason !== undefined) throw new EndFailure(exitReason, findErrorLine(stderr));
+        if (exitReason !== undefined)
+          throw new ProcessExitFailure(exitReason, findErrorLine(stderr));
         await waitWithTimeout(timeoutMs, (resolve) => {
           wake = resolve;
         });

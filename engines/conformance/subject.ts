@@ -77,7 +77,7 @@ async function isPolicy(specifier: string): Promise<boolean> {
 
 async function loadPolicySubject(specifier: string, { seed = 1 }: ConformanceOptions) {
   const policy = findLoadedPolicy(specifier) ?? (await loadPolicy(specifier))!;
-  const trial = new PolicyCaseRunner(policy, specifier, seed);
+  const runner = new PolicyCaseRunner(policy, specifier, seed);
   const { name, description, supports } = lsmModule;
   const byName = new Map(POLICY_CASES.map((testCase) => [testCase.name, testCase]));
   return {
@@ -85,7 +85,7 @@ async function loadPolicySubject(specifier: string, { seed = 1 }: ConformanceOpt
     cases: POLICY_CASES.map(({ name, rule }) => {
       return { name, rule, ruleText: POLICY_RULES[rule], claims: [] };
     }),
-    run: (caseName: string) => trial.run(byName.get(caseName)!),
+    run: (caseName: string) => runner.run(byName.get(caseName)!),
   };
 }
 

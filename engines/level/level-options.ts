@@ -15,24 +15,26 @@ import { LevelError } from "./level-error.ts";
  * The engine options that users can set. `dir` is omitted because the database's location provides
  * it.
  */
-export type EngineChoices = Partial<Omit<EngineOptions, "dir" | "errorIfMissing">>;
+export type UserEngineOptions = Partial<Omit<EngineOptions, "dir" | "errorIfMissing">>;
 
 /**
  * `engine` is a name, a path or a package as for `openEngine`, or an engine module. The other
  * options are those of abstract-level, and the engine options with their usual defaults:
  * `durability` (`os`), `cacheBytes` (32 MiB), `settings`, `writeGrouping` (`one`), and others.
  */
-export interface RingbenchLevelOptions<K, V> extends AbstractDatabaseOptions<K, V>, EngineChoices {
+export interface RingbenchLevelOptions<K, V>
+  extends AbstractDatabaseOptions<K, V>,
+    UserEngineOptions {
   readonly engine: string | EngineModule;
 }
 
 /** The options that abstract-level passes to `_open`. */
-export interface OpenOptions extends EngineChoices {
+export interface OpenOptions extends UserEngineOptions {
   readonly createIfMissing: boolean;
   readonly errorIfExists: boolean;
 }
 
-const ENGINE_OPTION_NAMES: readonly (keyof EngineChoices)[] = [
+const ENGINE_OPTION_NAMES: readonly (keyof UserEngineOptions)[] = [
   "durability",
   "fileSystem",
   "cacheBytes",
@@ -45,7 +47,7 @@ const ENGINE_OPTION_NAMES: readonly (keyof EngineChoices)[] = [
 ];
 
 /** Selects the engine's options. */
-export function pickEngineOptions(options: EngineChoices): EngineChoices {
+export function pickEngineOptions(options: UserEngineOptions): UserEngineOptions {
   const given = ENGINE_OPTION_NAMES.filter((key) => options[key] !== undefined);
   return Object.fromEntries(given.map((key) => [key, options[key]]));
 }

@@ -16,12 +16,12 @@ import { EntryIterator, type IteratorOptions, KeyIterator, ValueIterator } from 
 import { LevelError, toLevelError, toLevelOpenError } from "./level-error.ts";
 import {
   createLevelManifest,
-  type EngineChoices,
   type OpenOptions,
   openLevelEngine,
   pickEngineOptions,
   pickLevelOptions,
   type RingbenchLevelOptions,
+  type UserEngineOptions,
 } from "./level-options.ts";
 import {
   ChainedBatch,
@@ -51,7 +51,7 @@ export class RingbenchLevel<K = string, V = string> extends LevelBase<K, V> {
   readonly #location: string;
   readonly #dir: string;
   readonly #module: string | EngineModule;
-  readonly #engineOptions: EngineChoices;
+  readonly #engineOptions: UserEngineOptions;
   #store: LevelStore | undefined;
 
   /** Throws TypeError when the location is not a path, or no engine is given. */

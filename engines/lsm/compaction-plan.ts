@@ -145,8 +145,8 @@ export function planCompaction(
     if (table === undefined) continue;
     const { onlyRuns = false } = settings.policy;
     return onlyRuns
-      ? planDeletesOfRuns(version, table)
-      : planDeletes(version, level, table, settings);
+      ? planDeleteRemovalInRuns(version, table)
+      : planDeleteRemoval(version, level, table, settings);
   }
   const { choice, error } = consultPolicy(version, settings);
   if (error !== undefined) throw error;
@@ -160,7 +160,7 @@ export function planCompaction(
  * plan works through a large level range by range. Returns undefined if the policy would not merge
  * these runs with each other.
  */
-export function planNewerRuns(
+export function planNewerRunMerge(
   version: TreeVersion,
   running: CompactionPlan,
   settings: PlanSettings,
@@ -317,7 +317,7 @@ function planChoice(
   const isChosen = ({ metadata }: Table): boolean => ids.has(metadata.id);
   const fromLevel = version.levels.findIndex((level) => level.some(isChosen));
   const chosen = version.levels[fromLevel]!.filter(isChosen);
-  if (toLevel === 0) return planRuns(version, chosen);
+  if (toLevel === 0) return planRunMerge(version, chosen);
   const planStepFrom = (from: readonly Table[]) => {
     return planStep(version, from, { fromLevel, toLevel }, settings);
   };
@@ -403,7 +403,7 @@ function splitIntoParts(
 /**
  * Plans to merge level 0 tables that are adjacent in age into one run, which takes their position.
  */
-function planRuns({ levels }: TreeVersion, merged: readonly Table[]): CompactionPlan {
+function planRunMerge({ levels }: TreeVersion, merged: readonly Table[]): CompactionPlan {
   const [runs = [], ...deeper] = levels;
   const end = runs.indexOf(merged.at(-1)!) + 1;
   const groups = merged.map((table) => [table]);
@@ -412,7 +412,7 @@ function planRuns({ levels }: TreeVersion, merged: readonly Table[]): Compaction
   return { fromLevel: 0, toLevel: 0, groups, older, isMove: false, splits: false };
 }
 
-function planDeletes(
+function planDeleteRemoval(
   version: TreeVersion,
   fromLevel: number,
   table: Table,
@@ -430,7 +430,7 @@ function planDeletes(
 }
 
 /** Plans to merge a run with all older data. */
-function planDeletesOfRuns({ levels }: TreeVersion, table: Table): CompactionPlan {
+function planDeleteRemovalInRuns({ levels }: TreeVersion, table: Table): CompactionPlan {
   const [runs = [], ...deeper] = levels;
   const at = runs.indexOf(table);
   const groups = toMergeGroups([at < 0 ? [] : runs.slice(at), ...deeper]);
@@ -444,7 +444,7 @@ function planRewrite(
   table: Table,
   settings: PlanSettings,
 ): CompactionPlan {
-  if (level === 0) return planRuns(version, [table]);
+  if (level === 0) return planRunMerge(version, [table]);
   return planStep(version, [table], { fromLevel: level, toLevel: level }, settings);
 }
 

@@ -26,7 +26,7 @@ import {
   type PlanPart,
   planCompaction,
   planFullCompaction,
-  planNewerRuns,
+  planNewerRunMerge,
   planValueGarbageCollection,
 } from "./compaction-plan.ts";
 import {
@@ -136,7 +136,7 @@ export class Compactor {
    */
   #mergeNewer(): void {
     const { tree, settings, onProgress } = this.#deps;
-    const plan = this.#runningPlan && planNewerRuns(tree.version, this.#runningPlan, settings);
+    const plan = this.#runningPlan && planNewerRunMerge(tree.version, this.#runningPlan, settings);
     if (plan === undefined) return;
     const limitError = this.#checkMergeLimit();
     if (limitError !== undefined) {

@@ -386,7 +386,7 @@ export class TableFeeder implements Feeder {
       if (this.#index === undefined) {
         const table = this.#tables[this.#tableIndex];
         if (table === undefined) return false;
-        this.#index = table.map().index;
+        this.#index = table.loadIndexAndFilter().index;
         const { file, metadata } = table;
         if (this.#reader === undefined) this.#reader = new BlockReader(file, metadata.id);
         else this.#reader.moveTo(file, metadata.id);

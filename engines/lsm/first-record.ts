@@ -124,7 +124,7 @@ export class FirstRecordFinder {
       const order = compareRanges(smallest, 0, length, this.#keys, this.#keyStart, this.#keyLength);
       if (order >= 0) return true;
     }
-    const { index } = table.map();
+    const { index } = table.loadIndexAndFilter();
     for (let i = isBefore ? 0 : index.findBlock(this.#bound); i < index.blockCount; i++) {
       if (this.#searchBlock(table.readFirstScanBlock(i, this.#onRead))) return true;
     }

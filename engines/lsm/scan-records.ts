@@ -137,7 +137,7 @@ export class ScanRecords implements ScanChunk {
   }
 
   /** A fast path of `pushEntry` with values. Requires `holds(run)` and `endsWithEntry`. */
-  pushHeld(run: EntryRun, at: number, keyStart: number, keyLength: number): void {
+  pushFromCopiedBlock(run: EntryRun, at: number, keyStart: number, keyLength: number): void {
     const base = WORDS_PER_RECORD * this.count++;
     if (base === this.#offsets.length) this.#growOffsets();
     const offsets = this.#offsets;

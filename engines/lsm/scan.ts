@@ -231,7 +231,7 @@ class LsmCursor implements Cursor {
   #fillSingle(merged: SingleVersionMerger): void {
     const chunk = this.#chunk;
     const countMax = Math.min(this.#remaining, CHUNK_RECORDS);
-    const isPlain = this.#stop === undefined && !this.#keysOnly;
+    const isUnboundedWithValues = this.#stop === undefined && !this.#keysOnly;
     if (chunk.lastKey !== undefined) merged.recomputeHeads();
     while (chunk.count < countMax && chunk.byteLength < CHUNK_BYTES) {
       const { top } = merged;
@@ -252,7 +252,7 @@ class LsmCursor implements Cursor {
       }
       // Do not advance past the last requested record, which could read another block.
       if (chunk.count < this.#remaining) merged.advance();
-      if (isPlain && chunk.endsWithEntry) merged.moveInto(chunk, countMax - 1);
+      if (isUnboundedWithValues && chunk.endsWithEntry) merged.moveInto(chunk, countMax - 1);
     }
     this.#remaining -= chunk.count;
   }

@@ -80,7 +80,7 @@ export class SingleVersionMerger {
       const top = sources[0]!;
       const { run, at } = top;
       if (at === top.lastAt || run.kinds[at] !== EntryKind.value || !chunk.holds(run)) return;
-      chunk.pushHeld(run, at, top.keyStart, top.keyLength);
+      chunk.pushFromCopiedBlock(run, at, top.keyStart, top.keyLength);
       const start = run.keyStarts[at + step]!;
       const end = run.keyEnds[at + step]!;
       top.at = at + step;

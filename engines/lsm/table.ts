@@ -30,7 +30,7 @@ import { BlockReader, getTablePath, readTableMetadata, type TableMetadata } from
 import { TableImage, type TableImageBuffers } from "./table-image.ts";
 
 /** The cache slot of the index and filter; a block's slot is its block number. */
-const MAP_SLOT = -1;
+const INDEX_SLOT = -1;
 
 /**
  * A table is worth an image once reads have loaded this fraction of its blocks, and at least
@@ -132,7 +132,7 @@ export class Table implements CacheOwner {
       seeker.block = image.bytes;
       if (found === LookupResult.notFound || seeker.inBlock.age <= ageMax) return found;
     }
-    const { index, filter } = this.map();
+    const { index, filter } = this.loadIndexAndFilter();
     if (filter !== undefined) {
       this.#counters.filterChecks++;
       if (!filter.mayContain(hash)) {
@@ -150,7 +150,7 @@ export class Table implements CacheOwner {
     return found;
   }
 
-  map(): IndexAndFilter {
+  loadIndexAndFilter(): IndexAndFilter {
     const cached = this.#indexAndFilter;
     if (cached !== undefined) {
       cached.wasUsed = true;
@@ -166,7 +166,7 @@ export class Table implements CacheOwner {
     this.#counters.getBytesRead += metadata.indexLength + metadata.filterLength;
     const loaded = { index, filter: openFilter(metadata, filterBytes) };
     const sizeBytes = index.memoryBytes + filterBytes.length + 8 * metadata.blockCount;
-    this.#indexAndFilter = new CachedItem(loaded, this, MAP_SLOT, sizeBytes);
+    this.#indexAndFilter = new CachedItem(loaded, this, INDEX_SLOT, sizeBytes);
     this.#cache.add(this.#indexAndFilter);
     return loaded;
   }
@@ -175,7 +175,7 @@ export class Table implements CacheOwner {
   reload(): void {
     if (this.#indexAndFilter !== undefined) this.#cache.remove(this.#indexAndFilter);
     this.#indexAndFilter = undefined;
-    this.map();
+    this.loadIndexAndFilter();
   }
 
   /** Whether reads have loaded so much of the table that it should get an in-memory image. */
@@ -226,7 +226,7 @@ export class Table implements CacheOwner {
   }
 
   evict(slot: number): void {
-    if (slot === MAP_SLOT) this.#indexAndFilter = undefined;
+    if (slot === INDEX_SLOT) this.#indexAndFilter = undefined;
     else this.#blocks[slot] = undefined;
   }
 
@@ -254,7 +254,8 @@ export class Table implements CacheOwner {
 
   /** Returns the first block of a scan, and caches it as a get would. */
   readFirstScanBlock(number: number, onRead: (bytes: number) => void): Uint8Array {
-    const found = this.#getCachedBlock(number) ?? this.#load(this.map().index, number, onRead);
+    const found =
+      this.#getCachedBlock(number) ?? this.#load(this.loadIndexAndFilter().index, number, onRead);
     // A block returned by the shared cache is valid only until the next call.
     return this.#cache.shared === undefined ? found : new Uint8Array(found);
   }

@@ -40,14 +40,14 @@ import { setPreallocation } from "./preallocation.ts";
 import {
   createRecordBuffer,
   encodePacked,
-  encodeUnsealed,
+  encodeWithoutChecksum,
   FLAG_BATCH_CONTINUES,
   type RecordBuffer,
   RecordKind,
   recordBytes,
-  replaceUnsealed,
-  sealRecord,
-  sealRecords,
+  replaceRecordValue,
+  storeRecordChecksum,
+  storeRecordChecksums,
 } from "./record.ts";
 
 const EMPTY = new Uint8Array(0);
@@ -457,8 +457,8 @@ class LogBuffer {
     const offset = this.endOffset;
     const at = this.used;
     assert((offset & 3) === 0, "I3: records start at multiples of 4");
-    const length = encodeUnsealed(this.records, at, kind, flags, sequence, key, value);
-    if (!this.#updatesInPlace) sealRecord(this.records, at, length, this.fileId, offset);
+    const length = encodeWithoutChecksum(this.records, at, kind, flags, sequence, key, value);
+    if (!this.#updatesInPlace) storeRecordChecksum(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
@@ -478,7 +478,7 @@ class LogBuffer {
       batch.keyLength(i),
       batch.valueLength(i),
     );
-    if (!this.#updatesInPlace) sealRecord(this.records, at, length, this.fileId, offset);
+    if (!this.#updatesInPlace) storeRecordChecksum(this.records, at, length, this.fileId, offset);
     this.used = at + length;
     return offset;
   }
@@ -498,7 +498,7 @@ class LogBuffer {
       "I5: updating a record requires updatesInPlace, which defers checksums",
     );
     const at = offset - this.start;
-    replaceUnsealed(this.records, at, sequence, value);
+    replaceRecordValue(this.records, at, sequence, value);
     if (at < this.#updatedFrom) this.#updatedFrom = at;
     return true;
   }
@@ -507,7 +507,7 @@ class LogBuffer {
   addChecksums(): void {
     if (!this.#updatesInPlace) return;
     const { records, written, used, fileId, start } = this;
-    sealRecords(records, written, used, this.#updatedFrom, fileId, start);
+    storeRecordChecksums(records, written, used, this.#updatedFrom, fileId, start);
   }
 
   /** Marks the entire buffer as written. */

@@ -96,13 +96,13 @@ export function encodeRecord(
   key: Uint8Array,
   value: Uint8Array,
 ): number {
-  const length = encodeUnsealed(buffer, at, kind, flags, sequence, key, value);
-  sealRecord(buffer, at, length, fileId, offset);
+  const length = encodeWithoutChecksum(buffer, at, kind, flags, sequence, key, value);
+  storeRecordChecksum(buffer, at, length, fileId, offset);
   return length;
 }
 
-/** Encodes a record without its checksum, which `sealRecord` adds. */
-export function encodeUnsealed(
+/** Encodes a record without its checksum, which `storeRecordChecksum` adds. */
+export function encodeWithoutChecksum(
   { bytes, words }: RecordBuffer,
   at: number,
   kind: RecordKind,
@@ -133,8 +133,8 @@ export function encodeUnsealed(
 }
 
 /**
- * Like `encodeUnsealed`, for a key and value that are contiguous at `start` of another buffer.
- * `start` is a multiple of 4, so they can be copied word by word.
+ * Like `encodeWithoutChecksum`, for a key and value that are contiguous at `start` of another
+ * buffer. `start` is a multiple of 4, so they can be copied word by word.
  */
 export function encodePacked(
   { words }: RecordBuffer,
@@ -166,7 +166,7 @@ export function encodePacked(
 }
 
 /** Stores the checksum of the `length`-byte record at `at`, seeded with its file id and offset. */
-export function sealRecord(
+export function storeRecordChecksum(
   { words }: RecordBuffer,
   at: number,
   length: number,
@@ -186,7 +186,7 @@ export function sealRecord(
  * Replaces the value (same length) and sequence number of the record at `at`, which has no checksum
  * yet.
  */
-export function replaceUnsealed(
+export function replaceRecordValue(
   { bytes, words }: RecordBuffer,
   at: number,
   sequence: number,
@@ -203,7 +203,7 @@ export function replaceUnsealed(
  * become one batch, which recovery accepts or drops atomically. `base` is the file offset of the
  * buffer's start.
  */
-export function sealRecords(
+export function storeRecordChecksums(
   buffer: RecordBuffer,
   from: number,
   to: number,
@@ -218,7 +218,7 @@ export function sealRecords(
     if (at >= chainFrom && at + length < to) {
       words[word] = words[word]! | (FLAG_BATCH_CONTINUES << 8);
     }
-    sealRecord(buffer, at, length, fileId, base + at);
+    storeRecordChecksum(buffer, at, length, fileId, base + at);
     at += length;
   }
 }

@@ -101,12 +101,12 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
   expect((100 * named) / TRIALS).toBeLessThanOrEqual(6);
 });
 
-const findsFirst = ({ leads }: Answer) => {
+const ranksFirstAboveSecond = ({ leads }: Answer) => {
   return leads.some(({ better, worse }) => better === nameStore(0) && worse === nameStore(1));
 };
 
 test("a true lead of 20 % is found in 7 of 10 trials with 5 runs", () => {
-  const percentages = measure([{ speed: 1.2 }, { speed: 1 }], 5, findsFirst);
+  const percentages = measure([{ speed: 1.2 }, { speed: 1 }], 5, ranksFirstAboveSecond);
   expect(Math.min(...percentages)).toBeGreaterThanOrEqual(70);
   expectOnPage("a lead of 20 %", 5, percentages);
 });
@@ -117,7 +117,7 @@ test.each([
   [1.2, 3],
   [1.5, 3],
 ])("the docs state how often a true ratio of %f is detected with %i runs", (speed, runs) => {
-  const percentages = measure([{ speed }, { speed: 1 }], runs, findsFirst);
+  const percentages = measure([{ speed }, { speed: 1 }], runs, ranksFirstAboveSecond);
   expectOnPage(`a lead of ${Math.round(100 * (speed - 1))} %`, runs, percentages);
 });
 
@@ -133,6 +133,6 @@ test("`run` rarely recommends one of several equal settings, and finds a 20 % le
     const [percent] = measure(listEqualStores(count), runs, ordersAnyPair, [queryAdvice]);
     expect(percent, `${count} settings, ${runs} runs`).toBeLessThanOrEqual(6);
   }
-  const [found] = measure([{ speed: 1.2 }, { speed: 1 }], 5, findsFirst, [queryAdvice]);
+  const [found] = measure([{ speed: 1.2 }, { speed: 1 }], 5, ranksFirstAboveSecond, [queryAdvice]);
   expect(found).toBeGreaterThanOrEqual(70);
 });

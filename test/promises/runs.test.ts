@@ -20,11 +20,11 @@ import { newDir } from "../bench/cli/new-dir.ts";
 import { cliWith } from "../bench/cli/run-cli.ts";
 import { createFakeExecutor, executeInProcess } from "../support/fake-executor.ts";
 
-const HOME = path.join(import.meta.dirname, "runs");
+const ARCHIVES_DIR = path.join(import.meta.dirname, "runs");
 
 function unpack(archive: string): string {
   const dir = newDir();
-  execFileSync("tar", ["-xzf", path.join(HOME, archive), "-C", dir]);
+  execFileSync("tar", ["-xzf", path.join(ARCHIVES_DIR, archive), "-C", dir]);
   return dir;
 }
 
@@ -32,7 +32,7 @@ function readRows(out: string): Result["rows"] {
   return JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8")).rows;
 }
 
-describe.each(fs.readdirSync(HOME))("%s", (archive) => {
+describe.each(fs.readdirSync(ARCHIVES_DIR))("%s", (archive) => {
   test("an interrupted experiment measures only the run missing from its journal", async () => {
     const out = path.join(unpack(archive), "resumed");
     const lines = fs.readFileSync(path.join(out, "runs.jsonl"), "utf8").split("\n");

@@ -9,12 +9,12 @@ const HOT_KEYS = 12;
 const QUEUE_LENGTH = 40;
 
 /** Returns the next write; `count` is the number of writes so far. */
-export type Load = (random: CaseRandom, count: number) => KeyWrite;
+export type WritePattern = (random: CaseRandom, count: number) => KeyWrite;
 
 const put = (key: number): KeyWrite => ({ key, isDelete: false });
 
 /** The write patterns. A name completes the phrase "tree N of ..." in failure messages. */
-export const LOADS: readonly (readonly [name: string, load: Load])[] = [
+export const WRITE_PATTERNS: readonly (readonly [name: string, load: WritePattern])[] = [
   ["sequential inserts", (_, count) => put(count)],
   ["overwrites", (random) => put(random.below(KEYS))],
   [

@@ -25,7 +25,7 @@ import {
 } from "../policy.ts";
 import { completeLsmSettings, type LsmSettings } from "../settings.ts";
 import { KeyTree } from "./key-tree.ts";
-import { LOADS, type Load } from "./loads.ts";
+import { WRITE_PATTERNS, type WritePattern } from "./loads.ts";
 import {
   describeSpaceViolation,
   type Findings,
@@ -47,7 +47,7 @@ export function growTrees(policy: CompactionPolicy, seed: number): Findings {
   let broken = 0;
   for (let number = 1; number <= TREES && broken < FAILED_TREES_MAX; number++) {
     const random = new CaseRandom(seed * TREES + number);
-    const [name, load] = LOADS[number % LOADS.length]!;
+    const [name, load] = WRITE_PATTERNS[number % WRITE_PATTERNS.length]!;
     const grower = new TreeGrower(policy, load, random);
     try {
       if (number % 3 === 0) grower.randomiseShape();
@@ -74,7 +74,7 @@ const KEY_BYTES = [2, 8, 24, 200];
 
 class TreeGrower {
   readonly #tree: KeyTree;
-  readonly #load: Load;
+  readonly #load: WritePattern;
   readonly #random: CaseRandom;
   readonly #policy: CompactionPolicy;
   readonly #settings: PlanSettings & Pick<LsmSettings, "spacePercentMax">;
@@ -87,7 +87,7 @@ class TreeGrower {
   #hasRandomShape = false;
   flushes = 0;
 
-  constructor(policy: CompactionPolicy, load: Load, random: CaseRandom) {
+  constructor(policy: CompactionPolicy, load: WritePattern, random: CaseRandom) {
     this.#load = load;
     this.#random = random;
     this.#policy = policy;

@@ -148,26 +148,27 @@ describe("computeNativeLatency", () => {
 });
 
 describe("DbBenchProgress", () => {
-  const formatTick = (
+  const formatProgressLine = (
     thread: number,
     operations: number,
-    all: number,
+    totalOperations: number,
     seconds: number,
-    since: number,
+    totalSeconds: number,
   ) =>
-    `2026/01/01-00:00:00  ... thread ${thread}: (${operations},${all}) ops and ` +
-    `(${operations / seconds}.0,1.0) ops/second in (${seconds}.000000,${since}.000000) seconds`;
+    `2026/01/01-00:00:00  ... thread ${thread}: (${operations},${totalOperations}) ops and ` +
+    `(${operations / seconds}.0,1.0) ops/second in ` +
+    `(${seconds}.000000,${totalSeconds}.000000) seconds`;
 
   test("reports one thread's progress, and puts the remainder in a last interval", () => {
     const progress = new DbBenchProgress(1, 1000);
     expect(progress.parseLine("... finished 100 ops")).toBeUndefined();
-    expect(progress.parseLine(formatTick(0, 300, 300, 1, 1))).toEqual({
+    expect(progress.parseLine(formatProgressLine(0, 300, 300, 1, 1))).toEqual({
       finished: 300,
       total: 1000,
       elapsedNs: 1e9,
       opsPerSec: 300,
     });
-    expect(progress.parseLine(formatTick(0, 400, 700, 2, 3))).toMatchObject({
+    expect(progress.parseLine(formatProgressLine(0, 400, 700, 2, 3))).toMatchObject({
       finished: 700,
       opsPerSec: 200,
     });
@@ -181,12 +182,12 @@ describe("DbBenchProgress", () => {
 
   test("sums the threads, and ignores an extra background writer thread", () => {
     const progress = new DbBenchProgress(2, 1000);
-    progress.parseLine(formatTick(0, 100, 100, 1, 1));
-    expect(progress.parseLine(formatTick(1, 200, 200, 1, 1))).toMatchObject({
+    progress.parseLine(formatProgressLine(0, 100, 100, 1, 1));
+    expect(progress.parseLine(formatProgressLine(1, 200, 200, 1, 1))).toMatchObject({
       finished: 300,
       opsPerSec: 300,
     });
-    expect(progress.parseLine(formatTick(2, 900, 900, 1, 1))).toBeUndefined();
+    expect(progress.parseLine(formatProgressLine(2, 900, 900, 1, 1))).toBeUndefined();
     expect(progress.finishIntervals(1000, 3)).toEqual([]);
   });
 });

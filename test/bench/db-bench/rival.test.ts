@@ -44,18 +44,18 @@ const READS = ["--benchmarks", "fillrandom,readrandom"];
 
 test("a rival gets rows alongside the engines, with its settings and return counts", async () => {
   const result = await compare([`"${program}" plain`], ...READS);
-  const own = result.rows.filter(({ engine }) => engine === "mock");
-  expect(own.map(({ benchmark }) => benchmark)).toEqual([
+  const rivalRows = result.rows.filter(({ engine }) => engine === "mock");
+  expect(rivalRows.map(({ benchmark }) => benchmark)).toEqual([
     ...["fillrandom", "readafterwrites", "readrandom"],
   ]);
-  expect(own[2]).toMatchObject({
+  expect(rivalRows[2]).toMatchObject({
     engineVersion: "1.2-beta",
     operations: 20_000,
     opsPerSec: 500_000,
     stats: { userBytesRead: Math.round(0.4 * 2 ** 20) },
   });
-  expect(own[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });
-  expect(own[2]!.notes).toContain(
+  expect(rivalRows[2]!.perOperation[0]!.returns).toEqual({ OK: 12_640, NOT_FOUND: 7360 });
+  expect(rivalRows[2]!.notes).toContain(
     "reported settings: Keys: 16 bytes each; Commit: each put by itself",
   );
   expect(result.rows.map(({ incomparable }) => incomparable)).toEqual(
@@ -99,8 +99,10 @@ test("omits a benchmark that a rival skips, and readafterwrites after compact", 
   const flags = ["--json", "--benchmarks", "fillrandom,compact,readrandom"];
   const { exit, out, err } = await cli(...buildArgs([`"${program}" plain`], ...flags));
   expect(exit, err).toBe(0);
-  const own = resultSchema.parse(JSON.parse(out)).rows.filter(({ engine }) => engine === "mock");
-  expect(own.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
+  const rivalRows = resultSchema
+    .parse(JSON.parse(out))
+    .rows.filter(({ engine }) => engine === "mock");
+  expect(rivalRows.map(({ benchmark }) => benchmark)).toEqual(["fillrandom", "readrandom"]);
 });
 
 test("the same program given twice yields two stores", async () => {
@@ -167,59 +169,68 @@ describe("a broken rival is reported in one line, with advice", () => {
   });
 });
 
-const built = listBuiltRivals(process.env);
+const builtRivals = listBuiltRivals(process.env);
 
-describe.skipIf(built.length === 0)("the rivals in bench/rivals (needs RINGBENCH_RIVALS)", () => {
-  const BENCHMARKS =
-    "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
-    "readseq,readreverse,seekrandom,deleterandom";
+describe.skipIf(builtRivals.length === 0)(
+  "the rivals in bench/rivals (needs RINGBENCH_RIVALS)",
+  () => {
+    const BENCHMARKS =
+      "fillsync,fillbatch,fillseq,fillrandom,overwrite,readafterwrites,readrandom,readmissing," +
+      "readseq,readreverse,seekrandom,deleterandom";
 
-  test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
-    const result = await compare(built, "--benchmarks", BENCHMARKS);
-    const names = [...new Set(result.rows.map(({ engine }) => engine))];
-    expect(names).toHaveLength(1 + built.length);
-    for (const name of BENCHMARKS.split(",")) {
-      const rows = result.rows.filter(({ benchmark }) => benchmark === name);
-      expect(rows.map(({ engine }) => engine)).toEqual(names);
-      const [ours, ...theirs] = rows;
-      for (const { engine, incomparable, stats, operations } of theirs) {
-        const label = `${engine} ${name}`;
-        expect(incomparable, label).toBeUndefined();
-        expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
-        if (!/^(?:read|seek)/.test(name)) continue;
-        // Rivals print their throughput rounded to 0.1 MB/s, hence the tolerance.
-        const expected = name === "readmissing" ? 0 : 116 * countFoundKeys(rows, engine);
-        expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
-          0.05 * expected + 1e5,
+    test("each rival finds the same keys as the engines, and returns as many bytes", async () => {
+      const result = await compare(builtRivals, "--benchmarks", BENCHMARKS);
+      const names = [...new Set(result.rows.map(({ engine }) => engine))];
+      expect(names).toHaveLength(1 + builtRivals.length);
+      for (const name of BENCHMARKS.split(",")) {
+        const rows = result.rows.filter(({ benchmark }) => benchmark === name);
+        expect(rows.map(({ engine }) => engine)).toEqual(names);
+        const [ours, ...theirs] = rows;
+        for (const { engine, incomparable, stats, operations } of theirs) {
+          const label = `${engine} ${name}`;
+          expect(incomparable, label).toBeUndefined();
+          expect(operations / ours!.operations, label).toBeCloseTo(1, 1);
+          if (!/^(?:read|seek)/.test(name)) continue;
+          // Rivals print their throughput rounded to 0.1 MB/s, hence the tolerance.
+          const expected = name === "readmissing" ? 0 : 116 * countFoundKeys(rows, engine);
+          expect(Math.abs((stats.userBytesRead as number) - expected), label).toBeLessThan(
+            0.05 * expected + 1e5,
+          );
+        }
+      }
+    });
+
+    test("compact leaves no records in fjall's memtable", () => {
+      const db = path.join(dir, "db");
+      const command = `${builtRivals[0]} --db=${db} --num=20000 --benchmarks=fillseq,compact`;
+      expect(spawnSync("/bin/sh", ["-c", command]).status).toBe(0);
+      const tables = fs.globSync("keyspaces/*/tables/*", { cwd: db });
+      const sizes = tables.map((name) => fs.statSync(path.join(db, name)).size);
+      expect(Math.max(0, ...sizes)).toBeGreaterThan(20_000 * 50);
+    });
+
+    test("an unknown flag or benchmark is rejected with an error that names it", () => {
+      for (const command of builtRivals) {
+        const run = (...flags: string[]) => {
+          const args = [
+            "-c",
+            `exec ${command} "$@"`,
+            "sh",
+            `--db=${path.join(dir, "db")}`,
+            ...flags,
+          ];
+          return spawnSync("/bin/sh", args, { encoding: "utf8" });
+        };
+        expect(run("--nmu=1").stderr, command).toContain("nmu");
+        const wrong = run("--num=10", "--benchmarks=mixgraph");
+        expect(wrong.status, command).toBe(1);
+        expect(wrong.stderr, command).toContain(
+          "has no benchmark mixgraph: remove it from --benchmarks",
         );
       }
-    }
-  });
-
-  test("compact leaves no records in fjall's memtable", () => {
-    const db = path.join(dir, "db");
-    const command = `${built[0]} --db=${db} --num=20000 --benchmarks=fillseq,compact`;
-    expect(spawnSync("/bin/sh", ["-c", command]).status).toBe(0);
-    const tables = fs.globSync("keyspaces/*/tables/*", { cwd: db });
-    const sizes = tables.map((name) => fs.statSync(path.join(db, name)).size);
-    expect(Math.max(0, ...sizes)).toBeGreaterThan(20_000 * 50);
-  });
-
-  test("an unknown flag or benchmark is rejected with an error that names it", () => {
-    for (const command of built) {
-      const run = (...flags: string[]) => {
-        const args = ["-c", `exec ${command} "$@"`, "sh", `--db=${path.join(dir, "db")}`, ...flags];
-        return spawnSync("/bin/sh", args, { encoding: "utf8" });
-      };
-      expect(run("--nmu=1").stderr, command).toContain("nmu");
-      const wrong = run("--num=10", "--benchmarks=mixgraph");
-      expect(wrong.status, command).toBe(1);
-      expect(wrong.stderr, command).toContain(
-        "has no benchmark mixgraph: remove it from --benchmarks",
-      );
-    }
-  });
-});
+    });
+  },
+);
 
 function countFoundKeys(rows: Result["rows"], engine: string): number {
   const { perOperation } = rows.find((row) => row.engine === engine)!;

@@ -32,10 +32,10 @@ interface Planted extends PlantedBug {
 }
 
 const LOG = "storage/log-writer.ts";
-const CUT_TORN_TAIL =
+const TRUNCATE_TORN_TAIL_SOURCE =
   "if (last !== undefined) truncateLog(last.memtable.log.file, last.endOffset);";
-const CLOSING = "\n    } finally {\n      await this.closeFiles()";
-const VERIFY =
+const CLOSE_FILES_SOURCE = "\n    } finally {\n      await this.closeFiles()";
+const VERIFY_CHECKSUM_SOURCE =
   "checksumWords(buffer.words, word + 1, (length >>> 2) - 1, seed) === buffer.words[word]! &&";
 
 const BUGS: readonly Planted[] = [
@@ -65,7 +65,7 @@ const BUGS: readonly Planted[] = [
     runsAlways: true,
     durability: "os",
     file: "storage/record.ts",
-    from: VERIFY,
+    from: VERIFY_CHECKSUM_SOURCE,
     to: "",
   },
   {
@@ -120,7 +120,7 @@ const BUGS: readonly Planted[] = [
     fault: "crash point",
     durability: "os",
     file: "lsm/recovery.ts",
-    from: CUT_TORN_TAIL,
+    from: TRUNCATE_TORN_TAIL_SOURCE,
     to: "",
   },
   {
@@ -156,8 +156,8 @@ const BUGS: readonly Planted[] = [
     fault: "failing disk",
     durability: "os",
     file: "storage/logged-engine.ts",
-    from: `      throw error;${CLOSING}`,
-    to: CLOSING,
+    from: `      throw error;${CLOSE_FILES_SOURCE}`,
+    to: CLOSE_FILES_SOURCE,
   },
 ];
 

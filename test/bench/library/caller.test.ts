@@ -108,14 +108,14 @@ async function expectNothingLeft(
   expect(groups.filter(fs.existsSync)).toEqual([]);
 }
 
-const ENDS = ["SIGINT", "SIGKILL", "abort"] as const;
+const TERMINATIONS = ["SIGINT", "SIGKILL", "abort"] as const;
 
 describe.runIf(fs.existsSync("/proc/self/stat"))("cleanup (needs /proc)", () => {
-  test.each(ENDS)("an engine run leaves nothing behind after %s", async (end) => {
+  test.each(TERMINATIONS)("an engine run leaves nothing behind after %s", async (end) => {
     await expectNothingLeft(createSpec("engine", {}, "1h"), end);
   });
 
-  test.runIf(canLimitMemory()).each(ENDS)(
+  test.runIf(canLimitMemory()).each(TERMINATIONS)(
     "a run with a memory limit leaves nothing behind after %s (needs control groups)",
     async (end) => {
       await expectNothingLeft(createSpec("engine", { memory: "512MiB" }, "1h"), end, 1);

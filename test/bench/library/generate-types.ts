@@ -32,11 +32,11 @@ export function generateTypes(
   const { parts, ...common } = experiment.properties!;
   // `parts` holds named sub-experiments, whose settings may also be given at the top level.
   const part = parts!.additionalProperties as Schema;
-  const own = Object.entries(common).filter(([name]) => {
+  const topLevelOnly = Object.entries(common).filter(([name]) => {
     return name !== "$schema" && !(name in part.properties!);
   });
   const body = formatMembers(
-    { properties: { ...Object.fromEntries(own), parts: parts! } },
+    { properties: { ...Object.fromEntries(topLevelOnly), parts: parts! } },
     interfaces,
   );
   return [

@@ -9,7 +9,7 @@ import { createClusterSpec, createTestRun } from "../run/runs.ts";
 
 const executable = findChromium();
 const ROW = makeRow();
-const SILENT = { begin() {}, update() {}, end() {}, leftOut() {} };
+const SILENT_PROGRESS = { begin() {}, update() {}, end() {}, leftOut() {} };
 
 let page: LivePage | undefined;
 afterEach(() => {
@@ -24,7 +24,7 @@ afterEach(() => {
 async function openTestPage(): Promise<string> {
   const state = new LiveExperiment("quorums", 3);
   page = await openLivePage(state);
-  const options = { progress: SILENT } as unknown as Parameters<ExecuteRun>[1];
+  const options = { progress: SILENT_PROGRESS } as unknown as Parameters<ExecuteRun>[1];
   await state.observe(async () => ROW)(createTestRun(createClusterSpec(1, 1)), options);
   void state.observe((_, { progress }) => {
     progress.begin("memory x3 r2 w2", true);

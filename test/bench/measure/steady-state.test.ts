@@ -20,19 +20,19 @@ function createRun(operations: readonly number[], diskBytes: readonly number[] =
   };
 }
 
-const LEVEL = [100, 101, 99, 100, 102, 98, 100, 101, 99, 100, 101, 99];
+const STEADY_COUNTS = [100, 101, 99, 100, 102, 98, 100, 101, 99, 100, 101, 99];
 
 test("a constant rate is steady, and so is a rate that changes only early", () => {
-  expect(evaluateSteadiness(createRun(LEVEL))).toEqual({ steady: true });
-  expect(evaluateSteadiness(createRun([50, 51, 49, ...LEVEL]))).toEqual({ steady: true });
+  expect(evaluateSteadiness(createRun(STEADY_COUNTS))).toEqual({ steady: true });
+  expect(evaluateSteadiness(createRun([50, 51, 49, ...STEADY_COUNTS]))).toEqual({ steady: true });
 });
 
 test("a late drop in the rate, or a late growth on disk, is reported as unsteady", () => {
-  const late = [...LEVEL, ...LEVEL.map((count) => count / 2)];
+  const late = [...STEADY_COUNTS, ...STEADY_COUNTS.map((count) => count / 2)];
   expect(evaluateSteadiness(createRun(late))).toEqual({ steady: false, unsteady: ["rate"] });
   const grows = createRun(
-    LEVEL,
-    LEVEL.map((_, i) => (i < 7 ? 1000 + i : 5000 + i)),
+    STEADY_COUNTS,
+    STEADY_COUNTS.map((_, i) => (i < 7 ? 1000 + i : 5000 + i)),
   );
   expect(evaluateSteadiness(grows)).toEqual({ steady: false, unsteady: ["size on disk"] });
 });

@@ -33,7 +33,7 @@ const CASES: readonly (readonly [string, LatencyModel, number, readonly number[]
   ["remote replicas with round trips", REMOTE, 4, [0, 10]],
 ];
 const SEED = 5;
-const PLAIN_SAMPLES = 30_000;
+const NAIVE_SAMPLES = 30_000;
 const SAMPLES = 60_000;
 
 function countMisses(samples: readonly PlainSample[], r: number, w: number, tMs: number): number {
@@ -44,7 +44,7 @@ function countMisses(samples: readonly PlainSample[], r: number, w: number, tMs:
 
 describe.each(CASES)("%s", (_name, model, n, timesMs) => {
   const random = new Random(SEED).split("plain");
-  const plain = Array.from({ length: PLAIN_SAMPLES }, () => drawPlainSample(model, n, random));
+  const plain = Array.from({ length: NAIVE_SAMPLES }, () => drawPlainSample(model, n, random));
   const wars = new WarsSamples({
     model,
     replicas: n,
@@ -59,16 +59,16 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
         const misses = wars.selectMisses(r, w);
         for (const tMs of timesMs) {
           const predicted = misses.computeProbability(tMs);
-          const counted = countMisses(plain, r, w, tMs) / PLAIN_SAMPLES;
+          const counted = countMisses(plain, r, w, tMs) / NAIVE_SAMPLES;
           const label = `seed ${SEED}, R=${r} W=${w} t=${tMs}: ${predicted}, plain ${counted}`;
           if (r + w > n) {
             expect(predicted, label).toBe(0);
             continue;
           }
           const p = Math.max(predicted, counted);
-          const error = Math.sqrt(p / PLAIN_SAMPLES + p / SAMPLES);
+          const error = Math.sqrt(p / NAIVE_SAMPLES + p / SAMPLES);
           expect(Math.abs(predicted - counted), label).toBeLessThan(
-            4.5 * error + 5 / PLAIN_SAMPLES,
+            4.5 * error + 5 / NAIVE_SAMPLES,
           );
         }
       }
@@ -87,7 +87,7 @@ describe.each(CASES)("%s", (_name, model, n, timesMs) => {
           plain.filter((sample) => getWaitMs(sample) > ms + 1e-3).length,
           plain.filter((sample) => getWaitMs(sample) > ms - 1e-3).length,
         ];
-        const expected = tail * PLAIN_SAMPLES;
+        const expected = tail * NAIVE_SAMPLES;
         const slack = 4.5 * Math.sqrt(expected) + 1;
         for (const [above, notBelow] of [
           countAbove(({ ackedMs }) => ackedMs[k]!, writes[k]!),

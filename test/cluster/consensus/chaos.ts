@@ -80,7 +80,7 @@ export async function runRegisterChaos(
         module: modules.get(runtime.nodeId)!,
         getVoters: (node, key) =>
           change?.getVoters(node) ?? { voters: pickVoters(nodes, key, voters) },
-        listed: hasRecoveryWalk ? KEYS : undefined,
+        sampleKeys: hasRecoveryWalk ? KEYS : undefined,
         voters,
         watch,
       });
@@ -94,7 +94,7 @@ export async function runRegisterChaos(
     pauseMaxMs: 20 + configRandom.nextBelow(150),
     attemptMs: [5, 100, 350][configRandom.nextBelow(3)]!,
     idleAtMs: chaosMs + 300,
-    closesAtMs: chaosMs + RECOVERY_MS,
+    finalReadsAtMs: chaosMs + RECOVERY_MS,
   };
   change?.start(world, processes);
   const history = startSessions(world, nodes, options, random.split("clients"));

@@ -42,7 +42,7 @@ export interface RegisterProcessDeps {
    * Sample keys that together have every existing list of voters. If undefined, the registers get
    * no such lists, and a replacement disk does not refill itself by listing its peers' keys.
    */
-  readonly listed: readonly string[] | undefined;
+  readonly sampleKeys: readonly string[] | undefined;
   /** The number of voters of each key. */
   readonly voters: number;
   /** Receives background work, so that its failure is reported. */
@@ -70,7 +70,7 @@ export class RegisterProcess implements Process {
   }
 
   async start(): Promise<void> {
-    const { module, listed, voters, watch } = this.#deps;
+    const { module, sampleKeys, voters, watch } = this.#deps;
     const { network } = this.#runtime;
     const registers = new Registers({
       runtime: this.#runtime,
@@ -84,7 +84,7 @@ export class RegisterProcess implements Process {
       dir: "/voter",
       send: (to, payload) => network.send(to, payload),
       watch,
-      ...(listed === undefined ? {} : { lists: () => this.#getAllVoterLists(listed) }),
+      ...(sampleKeys === undefined ? {} : { lists: () => this.#getAllVoterLists(sampleKeys) }),
     });
     await registers.start();
     this.registers = registers;

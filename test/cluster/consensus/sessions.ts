@@ -26,10 +26,11 @@ export interface SessionsOptions {
   /** The time to wait for a response before retrying. A low value makes attempts overlap. */
   readonly attemptMs: number;
   /**
-   * No requests start between this time and `closesAtMs`, when each session reads every key once.
+   * No requests start between this time and `finalReadsAtMs`, when each session reads every key
+   * once.
    */
   readonly idleAtMs: number;
-  readonly closesAtMs: number;
+  readonly finalReadsAtMs: number;
 }
 
 type MutableEvent = { -readonly [K in keyof HistoryEvent]: HistoryEvent[K] };
@@ -92,15 +93,15 @@ class Session {
   }
 
   #startNextOperation(): void {
-    const { keys, idleAtMs, closesAtMs } = this.#options;
-    if (this.#world.nowMs >= closesAtMs) {
+    const { keys, idleAtMs, finalReadsAtMs } = this.#options;
+    if (this.#world.nowMs >= finalReadsAtMs) {
       this.#finalReadKeys ??= [...keys];
       const key = this.#finalReadKeys.pop();
       if (key !== undefined) this.#startOperation("get", key);
       return;
     }
     if (this.#world.nowMs >= idleAtMs) {
-      const delayMs = closesAtMs - this.#world.nowMs;
+      const delayMs = finalReadsAtMs - this.#world.nowMs;
       this.#world.scheduler.schedule(delayMs * 1000, () => this.#startNextOperation(), "plain");
       return;
     }

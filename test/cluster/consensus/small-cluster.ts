@@ -61,7 +61,7 @@ export class SmallCluster {
         // The recovery walk needs one sample key for each list of voters.
         const listed = hasRecoveryWalk ? ["any"] : undefined;
         const voters = Math.min(3, nodes.length);
-        const deps: RegisterProcessDeps = { module, getVoters, listed, voters, watch };
+        const deps: RegisterProcessDeps = { module, getVoters, sampleKeys: listed, voters, watch };
         const process = new RegisterProcess(runtime, deps);
         processes.set(runtime.nodeId, process);
         return process;

@@ -26,20 +26,20 @@ function createRandomSets(policy: ConflictPolicy, random: Random): DvvSet[] {
   const replicas: DvvSet[] = Array.from({ length: 3 }, () => empty);
   const writes = 1 + random.nextBelow(8);
   for (let number = 1; number <= writes; number++) {
-    const at = random.nextBelow(3);
-    const result = policy.update(replicas[at]!, {
+    const replica = random.nextBelow(3);
+    const result = policy.update(replicas[replica]!, {
       request: { client: 1 + random.nextBelow(2 ** 40), number },
-      actor: { node: `n${at}`, epoch: 1 + random.nextBelow(2) * 2 ** 33 },
+      actor: { node: `n${replica}`, epoch: 1 + random.nextBelow(2) * 2 ** 33 },
       nowWallMs: 1000 + number,
       ...(random.nextBelow(5) === 0 ? {} : { value: bytes("v".repeat(random.nextBelow(40))) }),
       ...(random.nextBelow(4) === 0
         ? {}
         : { context: policy.read(replicas[random.nextBelow(3)]!).context }),
     });
-    if (result.outcome !== "refused") replicas[at] = result.set;
+    if (result.outcome !== "refused") replicas[replica] = result.set;
     const other = random.nextBelow(3);
     if (random.nextBelow(2) === 0) {
-      replicas[other] = policy.merge(replicas[at]!, replicas[other]!);
+      replicas[other] = policy.merge(replicas[replica]!, replicas[other]!);
     }
   }
   return replicas;

@@ -46,12 +46,18 @@ describe.each(["dvv", "vector-clock", "lww"] as const)("%s", (name) => {
     const policy = createPolicy(name);
     const sets: (DvvSet | undefined)[] = [undefined, undefined, undefined];
     for (let number = 1; number <= 3 + random.nextBelow(6); number++) {
-      const by = number <= 3 ? number - 1 : random.nextBelow(3);
+      const coordinator = number <= 3 ? number - 1 : random.nextBelow(3);
       const seen = sets[random.nextBelow(3)];
       const context = seen === undefined ? {} : { context: policy.read(seen).context };
       const value = random.nextBelow(5) === 0 ? {} : { value: `value ${number}` };
-      const write = { ...context, ...value, by: `n${by}`, number, nowWallMs: 1000 + number };
-      sets[by] = put(policy, sets[by], write);
+      const write = {
+        ...context,
+        ...value,
+        by: `n${coordinator}`,
+        number,
+        nowWallMs: 1000 + number,
+      };
+      sets[coordinator] = put(policy, sets[coordinator], write);
     }
     return { policy, sets: sets.map((set) => set!) };
   }

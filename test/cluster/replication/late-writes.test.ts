@@ -14,18 +14,18 @@ it.each([
   ["has an unknown outcome, and is not applied, if the register evicted its client", 300, 300],
 ])("a retry %s", async (_, clients, writes) => {
   await runInCluster(LINEARIZABLE, async (cluster) => {
-    const [at, other] = cluster.listPrimaries("k");
+    const [coordinator, other] = cluster.listPrimaries("k");
     const { network } = cluster.world;
     const client = cluster.client({
-      at: at!,
+      at: coordinator!,
       timeoutMs: 20_000,
       attemptTimeoutMs: 12_000,
       attemptsMax: 2,
     });
     // Drop the responses to this client, so that it retries.
-    const responseLink = network.link(at!, "client1");
+    const responseLink = network.link(coordinator!, "client1");
     responseLink.oneWayCuts++;
-    const once = trackPromise(client.put("data", bytes("k"), bytes("once")));
+    const retriedPut = trackPromise(client.put("data", bytes("k"), bytes("once")));
     await cluster.sleep(100);
     const others = Array.from({ length: clients }, () => cluster.client({ at: other! }));
     const reader = others[0]!;
@@ -33,18 +33,18 @@ it.each([
     for (let i = 0; i < writes; i++) {
       await others[i % clients]!.put("data", bytes("k"), bytes("other"));
     }
-    expect(once).toEqual({});
+    expect(retriedPut).toEqual({});
     responseLink.oneWayCuts--;
     await cluster.sleep(13_000);
-    if (clients === 1) expect(once.value).toMatchObject({ attempts: 2 });
-    else expect(once.error).toMatchObject({ code: "CLUSTER_TIMEOUT", fate: "unknown" });
+    if (clients === 1) expect(retriedPut.value).toMatchObject({ attempts: 2 });
+    else expect(retriedPut.error).toMatchObject({ code: "CLUSTER_TIMEOUT", fate: "unknown" });
     expect(toSortedTexts((await reader.get("data", bytes("k"))).values)).toEqual(["other"]);
   });
 });
 
 it("a duplicated datagram, or one far behind later ones, is not applied", async () => {
   await runInCluster(LINEARIZABLE, async (cluster) => {
-    const at = cluster.listPrimaries("k")[0]!;
+    const coordinator = cluster.listPrimaries("k")[0]!;
     const { network } = cluster.world;
     const responses: number[] = [];
     const put = (sequence: number, value: string): Uint8Array => {
@@ -70,9 +70,11 @@ it("a duplicated datagram, or one far behind later ones, is not applied", async 
     const names = ["clientX", "clientY"];
     for (const name of names) network.attach(name, () => responses.push(0) > 0);
     const send = async (from: string, sequence: number, value: string): Promise<string[]> => {
-      network.send(from, at, put(sequence, value));
+      network.send(from, coordinator, put(sequence, value));
       await cluster.sleep(100);
-      return toSortedTexts((await cluster.client({ at }).get("data", bytes("k"))).values);
+      return toSortedTexts(
+        (await cluster.client({ at: coordinator }).get("data", bytes("k"))).values,
+      );
     };
     expect(await send("clientX", 3, "a")).toEqual(["a"]);
     expect(await send("clientX", 2, "b")).toEqual(["b"]);

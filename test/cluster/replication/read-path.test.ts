@@ -240,8 +240,8 @@ describe("rejected requests", () => {
       const header = { attempt: 1, epoch: 0, timeoutMs: 1000, id: { client: 1, number: 1 } };
       const put = { kind: Kind.put, ...header, keyspace: "data", key: bytes("k") } as const;
       // The client's lowest open request number, and the time for which it sends no retry.
-      const times = { openFrom: 0, aloneMs: 1000 };
-      const writeFields = { context: undefined, consistency: {}, wantsValues: false, ...times };
+      const retryInfo = { openFrom: 0, aloneMs: 1000 };
+      const writeFields = { context: undefined, consistency: {}, wantsValues: false, ...retryInfo };
       const rest = { value: bytes("v"), ...writeFields };
       const invalidMessages = [
         { ...put, ...rest, keyspace: "other" },

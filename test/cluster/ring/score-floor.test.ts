@@ -20,13 +20,13 @@ function drawConstraints(random: Random): CircleConstraints {
   const size = 3 + random.nextBelow(5);
   const counts = new Int32Array(NODES);
   for (let slot = 0; slot < size; slot++) counts[random.nextBelow(NODES)]!++;
-  const isFirst = random.nextBelow(2) === 0;
+  const isInitialPlacement = random.nextBelow(2) === 0;
   return {
     racks: Int32Array.from(counts, () => random.nextBelow(2)),
     minCounts: counts.map((count) => Math.max(0, count - random.nextBelow(2))),
     maxCounts: counts.map((count) => count + random.nextBelow(2)),
     previousOwners: Int32Array.from({ length: size }, () => {
-      return isFirst ? NO_NODE : random.nextBelow(NODES + 1) - 1;
+      return isInitialPlacement ? NO_NODE : random.nextBelow(NODES + 1) - 1;
     }),
     nodeWindow: 1 + random.nextBelow(4),
     rackWindow: 1 + random.nextBelow(4),

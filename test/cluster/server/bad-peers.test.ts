@@ -148,12 +148,12 @@ describe("the server disconnects peers that", () => {
 
   test("stop during the TLS handshake, or have no certificate", async () => {
     const ca = await createAuthority("c", wallClockMs(), 1);
-    const own = await signCredential(
+    const credential = await signCredential(
       ca,
       { name: "n1", role: "node", hosts: ["127.0.0.1"] },
       ...([wallClockMs(), 1] as const),
     );
-    await open({ ca: ca.cert, ...own });
+    await open({ ca: ca.cert, ...credential });
     expect(await sendAndAwaitClose("\x16\x03\x01\x02\0\x01\0\x01\xfc\x03\x03")).toBe(
       "disconnected",
     );

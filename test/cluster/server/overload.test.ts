@@ -18,17 +18,23 @@ test("requests beyond requestsMax are rejected, and none stays open", async () =
   const node = await startSingleNode(path.join(dir, "data"), { requestsMax: REQUESTS_MAX });
   const client = new Client(node.address, credentials.createInsecure());
   const { Batch } = PROTO["ringbench.v1.KeyValue"] as ServiceDefinition;
-  const { path: at, requestSerialize, responseDeserialize } = Batch!;
+  const { path: methodPath, requestSerialize, responseDeserialize } = Batch!;
   const putAll = (count: number): Promise<(string | undefined)[]> => {
     const operations = Array.from({ length: count }, (_, i) => {
       return { id: i, put: { key: Buffer.from(`k${i}`), value: Buffer.alloc(1000) } };
     });
     return new Promise((resolve, reject) => {
       const request = { operations };
-      client.makeUnaryRequest(at, requestSerialize, responseDeserialize, request, (error, done) => {
-        if (error !== null) reject(error);
-        else resolve((done as BatchResponse).results.map(({ failure }) => failure?.code));
-      });
+      client.makeUnaryRequest(
+        methodPath,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        (error, response) => {
+          if (error !== null) reject(error);
+          else resolve((response as BatchResponse).results.map(({ failure }) => failure?.code));
+        },
+      );
     });
   };
   try {

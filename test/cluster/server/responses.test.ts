@@ -68,14 +68,14 @@ function call<T>(
   metadata = new Metadata(),
 ): Promise<T> {
   const method = KEY_VALUE[name] as MethodDefinition<object, T>;
-  const { path: at, requestSerialize, responseDeserialize } = method;
+  const { path: methodPath, requestSerialize, responseDeserialize } = method;
   return new Promise((resolve, reject) => {
     const done = (error: ServiceError | null, response?: T): void => {
       if (error === null) resolve(response!);
       else reject(error);
     };
     client.makeUnaryRequest(
-      ...([at, requestSerialize, responseDeserialize, request, metadata] as const),
+      ...([methodPath, requestSerialize, responseDeserialize, request, metadata] as const),
       done,
     );
   });
@@ -88,8 +88,13 @@ function runSession(
   metadata = new Metadata(),
 ): Promise<OperationResultProto[]> {
   const method = KEY_VALUE.Session as MethodDefinition<BatchRequest, BatchResponse>;
-  const { path: at, requestSerialize, responseDeserialize } = method;
-  const stream = client.makeBidiStreamRequest(at, requestSerialize, responseDeserialize, metadata);
+  const { path: methodPath, requestSerialize, responseDeserialize } = method;
+  const stream = client.makeBidiStreamRequest(
+    methodPath,
+    requestSerialize,
+    responseDeserialize,
+    metadata,
+  );
   const results: OperationResultProto[] = [];
   stream.on("data", (response: BatchResponse) => results.push(...response.results));
   for (const operation of operations) stream.write({ operations: [operation] });

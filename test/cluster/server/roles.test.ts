@@ -68,14 +68,14 @@ afterAll(async () => {
 function callMethod(service: string, name: string, token: string | undefined): Promise<status> {
   const definition = PROTO[`ringbench.v1.${service}`] as ServiceDefinition;
   const method = definition[name] as MethodDefinition<object, object>;
-  const { path: at, requestSerialize, responseDeserialize } = method;
+  const { path: methodPath, requestSerialize, responseDeserialize } = method;
   const metadata = new Metadata();
   if (token !== undefined) metadata.set("authorization", `Bearer ${token}`);
   const request = { name: `of-${token}`, ...REQUESTS[name] };
   return new Promise((resolve) => {
     if (method.requestStream) {
       const stream = client.makeBidiStreamRequest(
-        ...([at, requestSerialize, responseDeserialize, metadata] as const),
+        ...([methodPath, requestSerialize, responseDeserialize, metadata] as const),
       );
       stream.on("error", () => {});
       stream.on("status", ({ code }: { readonly code: status }) => resolve(code));
@@ -84,7 +84,7 @@ function callMethod(service: string, name: string, token: string | undefined): P
       return;
     }
     client.makeUnaryRequest(
-      ...([at, requestSerialize, responseDeserialize, request, metadata] as const),
+      ...([methodPath, requestSerialize, responseDeserialize, request, metadata] as const),
       (error) => resolve(error?.code ?? status.OK),
     );
   });

@@ -42,7 +42,7 @@ const clientRequestFields = { attempt: number, epoch: number, keyspace: name, ti
  * For deduplication: the client's lowest open request number, and the time for which it sends no
  * retry.
  */
-const orderingFields = { openFrom: fc.constant(0), aloneMs: number };
+const retryFields = { openFrom: fc.constant(0), aloneMs: number };
 const replicaRequestFields = { number, epoch: number, keyspace: name };
 
 /** `fate` is whether a failed write may still have taken effect. */
@@ -86,7 +86,7 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
     value: maybeBytes,
     context: maybeBytes,
     id,
-    ...orderingFields,
+    ...retryFields,
     consistency,
     wantsValues: fc.boolean(),
   }),
@@ -97,7 +97,7 @@ export const messagesByKind: Readonly<Record<KindName, fc.Arbitrary<Message>>> =
     expected: maybeBytes,
     value: maybeBytes,
     id,
-    ...orderingFields,
+    ...retryFields,
   }),
   getMany: fc.record({
     kind: fc.constant(Kind.getMany),

@@ -103,20 +103,20 @@ export class Execution {
     }
   }
 
-  #coordinate(index: number, at: number): void {
+  #coordinate(index: number, replicaIndex: number): void {
     const { id, value, context, history } = this.requests[index]!;
-    const result = this.policy.update(this.sets[at]!, {
+    const result = this.policy.update(this.sets[replicaIndex]!, {
       ...(value === undefined ? {} : { value }),
       ...(context === undefined ? {} : { context }),
       request: id,
-      actor: { node: `n${at}`, epoch: 1 },
-      nowWallMs: 1000 + ((index * 7919 + at * 104_729) % 50),
+      actor: { node: `n${replicaIndex}`, epoch: 1 },
+      nowWallMs: 1000 + ((index * 7919 + replicaIndex * 104_729) % 50),
     });
     if (result.outcome === "refused")
       throw new Error("a write was refused although no sibling limit should apply");
-    this.sets[at] = this.#roundTrip(result.set);
-    for (const seen of history) this.known[at]!.add(seen);
-    this.known[at]!.add(index);
+    this.sets[replicaIndex] = this.#roundTrip(result.set);
+    for (const seen of history) this.known[replicaIndex]!.add(seen);
+    this.known[replicaIndex]!.add(index);
   }
 
   /** Encodes and decodes the set, as storing it in an engine would. */
@@ -125,16 +125,16 @@ export class Execution {
   }
 
   /** Returns the requests whose versions the replica returns to a reader. */
-  listSiblings(at: number): number[] {
+  listSiblings(replicaIndex: number): number[] {
     return this.policy
-      .read(this.sets[at]!)
+      .read(this.sets[replicaIndex]!)
       .siblings.map(({ number }) => number)
       .sort((a, b) => a - b);
   }
 
   /** Returns the replica's known requests that are not in the past of another known request. */
-  listMaximalRequests(at: number): number[] {
-    const known = [...this.known[at]!];
+  listMaximalRequests(replicaIndex: number): number[] {
+    const known = [...this.known[replicaIndex]!];
     return known
       .filter((request) => !known.some((other) => this.requests[other]!.history.has(request)))
       .sort((a, b) => a - b);

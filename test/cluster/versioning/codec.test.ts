@@ -233,9 +233,9 @@ describe("the encoding of a version set", () => {
 
   it("is rejected immediately if a count exceeds the size of the input", () => {
     const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
-    const claims = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
-    for (const claim of claims) {
-      const decoded = tryDecode(() => decodeSet(new Uint8Array([1, ...claim]), PolicyTag.dvv));
+    const oversizedCounts = [huge, [1, 1, 0x61, 1, ...huge, ...huge], [1, ...huge], []];
+    for (const body of oversizedCounts) {
+      const decoded = tryDecode(() => decodeSet(new Uint8Array([1, ...body]), PolicyTag.dvv));
       expect(decoded).toBe("VERSION_STATE");
     }
   });

@@ -97,10 +97,12 @@ describe("dvv", () => {
     const execution = execute("dvv", [], requestMemory);
     for (const step of steps) {
       execution.run(step);
-      for (const at of execution.sets.keys()) {
-        const siblings = execution.listSiblings(at).join();
-        if (siblings !== execution.listMaximalRequests(at).join()) {
-          expect(siblings, `siblings at ${at}`).toBe(execution.listMaximalRequests(at).join());
+      for (const replica of execution.sets.keys()) {
+        const siblings = execution.listSiblings(replica).join();
+        if (siblings !== execution.listMaximalRequests(replica).join()) {
+          expect(siblings, `siblings at ${replica}`).toBe(
+            execution.listMaximalRequests(replica).join(),
+          );
         }
       }
     }
@@ -130,13 +132,13 @@ describe.each(["dvv", "vector-clock"] as const)("%s", (name) => {
         const execution = execute(name, [], memory);
         for (const step of steps) {
           execution.run(step);
-          for (const at of execution.sets.keys()) {
-            const siblings = new Set(execution.listSiblings(at));
+          for (const replica of execution.sets.keys()) {
+            const siblings = new Set(execution.listSiblings(replica));
             const lost = execution
-              .listMaximalRequests(at)
+              .listMaximalRequests(replica)
               .filter((request) => !siblings.has(request));
-            if (lost.length > 0) expect.fail(`replica ${at} lost ${lost.join()}`);
-            if (!isSubset(siblings, execution.known[at]!))
+            if (lost.length > 0) expect.fail(`replica ${replica} lost ${lost.join()}`);
+            if (!isSubset(siblings, execution.known[replica]!))
               expect.fail("a replica holds a sibling that it never received");
           }
         }

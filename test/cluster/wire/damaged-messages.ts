@@ -8,11 +8,11 @@ export function fuzzMessages<M>(
   messages: readonly M[],
   encode: (message: M) => Uint8Array,
   decode: (bytes: Uint8Array) => M,
-  refusal = "CLUSTER_MESSAGE",
+  rejectionCode = "CLUSTER_MESSAGE",
 ): void {
   fuzz({
     samples: messages.map((message) => encode(message).slice()),
-    rejectionCodes: [refusal],
+    rejectionCodes: [rejectionCode],
     accepts(input) {
       const isSame = Buffer.compare(encode(decode(input)), input) === 0;
       assert(isSame, "the accepted input re-encodes to different bytes");

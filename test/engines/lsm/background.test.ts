@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { File } from "../../../engines/storage/filesystem.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
 /** The memtable holds about 60 of these values. */
 const VALUE = new Uint8Array(1000);
@@ -20,7 +20,7 @@ async function measureStartPoints(dir: string, writes: number) {
     startedAfter.thread ??= written;
   };
   process.on("worker", onThread);
-  const engine = await openTiny(nodeFileSystem, {
+  const engine = await openTinyLsm(nodeFileSystem, {
     dir,
     background: "worker",
     onEvent: ({ kind }) => {
@@ -65,7 +65,7 @@ describe("the worker thread of lsm", () => {
     });
     onTestFinished(() => void vi.restoreAllMocks());
     await inTempDir(async (dir) => {
-      const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
+      const engine = await openTinyLsm(nodeFileSystem, { dir, background: "worker" });
       for (let i = 0; i < 200; i++) await engine.put(bytes(`key ${i % 70}`), VALUE);
       await engine.compact();
       await engine.close();

@@ -118,7 +118,7 @@ describe("tables that share a block cache", () => {
         peakBytes = Math.max(peakBytes, cache.usedBytes);
       }
       const { filterLength } = tables[0]!.metadata;
-      const mapBytes = filterLength + tables[0]!.map().index.memoryBytes;
+      const mapBytes = filterLength + tables[0]!.loadIndexAndFilter().index.memoryBytes;
       const oneTableBytes = mapBytes + 8 * 300;
       expect(peakBytes).toBeLessThanOrEqual(Math.max(capacityBytes, oneTableBytes + 128));
       if (capacityBytes === 1_000_000) {

@@ -6,13 +6,13 @@ import { EngineError } from "../../../engines/errors.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, readContents } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
 const TARGET = "/copy";
 const STRIDE = process.env.RINGBENCH_NIGHTLY === "1" ? 1 : 4;
 
 async function createFilledStore(fileSystem: FaultyFileSystem) {
-  const engine = await openTiny(fileSystem);
+  const engine = await openTinyLsm(fileSystem);
   for (let i = 0; i < 30; i++) await engine.put(bytes(`key${i}`), bytes("v".repeat(9000)));
   await engine.compact();
   await engine.put(bytes("last"), bytes("in the log"));
@@ -45,7 +45,7 @@ it.each(process.env.RINGBENCH_NIGHTLY === "1" ? ["ENOSPC", "EIO"] : ["EIO"])(
         expect(memory.listSync(TARGET), label).toEqual([]);
         await engine.checkpoint(TARGET);
       }
-      const copy = await openTiny(memory, { dir: TARGET });
+      const copy = await openTinyLsm(memory, { dir: TARGET });
       expect(await readContents(copy), label).toEqual(await readContents(engine));
       await copy.close();
       await engine.close();

@@ -16,11 +16,11 @@ import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, inTempDir, readContents } from "../support/stores.ts";
 import { computeStateAfterWrites, makeWriterKey, makeWriterValue } from "./killed-values.ts";
 import {
-  expectOnlyListed,
+  drainBackgroundWork,
+  expectFilesMatchManifest,
   listTableFiles,
-  openTiny,
+  openTinyLsm,
   readTableLevels,
-  settle,
 } from "./tiny-levels.ts";
 
 const NIGHTLY = process.env.RINGBENCH_NIGHTLY === "1";
@@ -59,7 +59,7 @@ describe("closing lsm during background work", () => {
       const onEvent = ({ phase }: EngineEvent) => {
         running += phase === "begin" ? 1 : -1;
       };
-      const engine = await openTiny(fileSystem, { onEvent });
+      const engine = await openTinyLsm(fileSystem, { onEvent });
       await write(engine, 0, WRITES);
       // Manual and automatic compactions queue behind each other.
       const compacting = [0, 1, 2].map(() => getOutcome(engine.compact()));
@@ -71,11 +71,11 @@ describe("closing lsm during background work", () => {
       for (const code of await Promise.all(compacting)) {
         expect(["done", "ENGINE_CLOSED"], label).toContain(code);
       }
-      await settle();
+      await drainBackgroundWork();
       expect(fileSystem.operations, `${label}: operations after the close`).toBe(operations);
       expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
-      expectOnlyListed(memory, label);
-      const reopened = await openTiny(memory);
+      expectFilesMatchManifest(memory, label);
+      const reopened = await openTinyLsm(memory);
       expect(await readContents(reopened), label).toEqual(computeStateAfterWrites(WRITES));
       await reopened.close();
     }
@@ -95,7 +95,7 @@ describe("closing lsm during background work", () => {
           if (phase === "begin" && kind === "compaction") resolve();
         };
         const options = { dir, background: "worker", onEvent } as const;
-        const engine = await openTiny(nodeFileSystem, options);
+        const engine = await openTinyLsm(nodeFileSystem, options);
         await write(engine, 0, writes);
         const compacting = getOutcome(engine.compact());
         // Wait until a compaction is running, or until there is nothing left to do.
@@ -108,8 +108,8 @@ describe("closing lsm during background work", () => {
         await engine.close();
         expect(["done", "ENGINE_CLOSED"]).toContain(await compacting);
         expect(running, "events that began but did not end").toBe(0);
-        expectOnlyListed(nodeFileSystem, `${writes} writes`, dir);
-        const reopened = await openTiny(nodeFileSystem, { dir, background: "worker" });
+        expectFilesMatchManifest(nodeFileSystem, `${writes} writes`, dir);
+        const reopened = await openTinyLsm(nodeFileSystem, { dir, background: "worker" });
         expect(await readContents(reopened), `${writes} writes`).toEqual(
           computeStateAfterWrites(writes),
         );
@@ -122,7 +122,7 @@ describe("closing lsm during background work", () => {
 
   it("either rejects or stores each stalled write", async () => {
     const memory = new MemoryFileSystem();
-    const engine = await openTiny(memory);
+    const engine = await openTinyLsm(memory);
     const value = bytes("v".repeat(20_000));
     const kept: string[] = [];
     const writes = Array.from({ length: 40 }, (_, i) => {
@@ -136,7 +136,7 @@ describe("closing lsm during background work", () => {
     await engine.close();
     await Promise.all(writes);
     expect(kept.length).toBeGreaterThan(3);
-    const reopened = await openTiny(memory);
+    const reopened = await openTinyLsm(memory);
     expect([...(await readContents(reopened)).keys()]).toEqual(kept);
     await reopened.close();
   });
@@ -177,7 +177,7 @@ describe("lsm killed while its worker compacts", () => {
         const dir = path.join(temporary, "store");
         const { acknowledged } = await killAt(dir, "begin compaction", count);
         const label = `killed in compaction ${count}, after ${acknowledged} writes`;
-        const engine = await openTiny(nodeFileSystem, { dir, background: "worker" });
+        const engine = await openTinyLsm(nodeFileSystem, { dir, background: "worker" });
         const found = await readContents(engine);
         // The last write may have been applied without being acknowledged.
         const states = [acknowledged, acknowledged + 1].map(computeStateAfterWrites);
@@ -186,7 +186,7 @@ describe("lsm killed while its worker compacts", () => {
         await engine.compact();
         expect(await readContents(engine), label).toEqual(found);
         await engine.close();
-        expectOnlyListed(nodeFileSystem, label, dir);
+        expectFilesMatchManifest(nodeFileSystem, label, dir);
       });
     }
   });

@@ -15,7 +15,7 @@ import {
   type PlanSettings,
   planCompaction,
   planFullCompaction,
-  planNewerRuns,
+  planNewerRunMerge,
 } from "../../../engines/lsm/compaction-plan.ts";
 import { findLoadedPolicy, loadPolicy } from "../../../engines/lsm/policies/load.ts";
 import type { Table } from "../../../engines/lsm/table.ts";
@@ -398,12 +398,12 @@ describe("compaction plans", () => {
         [...runs, ...busy],
         [...below, large],
       ]);
-    expect(planNewerRuns(versionWithRuns(newer.slice(1)), running, settings)).toBeUndefined();
-    const concurrent = planNewerRuns(versionWithRuns(newer), running, settings)!;
+    expect(planNewerRunMerge(versionWithRuns(newer.slice(1)), running, settings)).toBeUndefined();
+    const concurrent = planNewerRunMerge(versionWithRuns(newer), running, settings)!;
     expect([concurrent.groups.flat(), concurrent.toLevel]).toEqual([newer, 0]);
     expect(concurrent.older.flat()).toEqual([...busy, ...below, large]);
     // Leveled compaction would merge them into the next level, so it has to wait.
-    const leveledNow = planNewerRuns(
+    const leveledNow = planNewerRunMerge(
       versionWithRuns(newer),
       running,
       createLeveledSettings(2, 1000),

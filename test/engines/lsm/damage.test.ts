@@ -10,7 +10,7 @@ import { EngineError } from "../../../engines/errors.ts";
 import type { File, OpenMode } from "../../../engines/storage/filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, readContents, text, thrownBy } from "../support/stores.ts";
-import { listTableFiles, openTiny } from "./tiny-levels.ts";
+import { listTableFiles, openTinyLsm } from "./tiny-levels.ts";
 
 const KEYS = 300;
 const makeKey = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
@@ -44,7 +44,7 @@ class FailingReadFileSystem extends MemoryFileSystem {
 
 /** Opens a store with a few hundred keys, all compacted into tables. */
 async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
-  const engine = await openTiny(fileSystem);
+  const engine = await openTinyLsm(fileSystem);
   for (let i = 0; i < KEYS; i++)
     await engine.put(makeKey((i * 7) % KEYS), makeValue((i * 7) % KEYS));
   await engine.compact();
@@ -114,7 +114,7 @@ describe("a corrupted block in lsm", () => {
     expect(text(await engine.get(makeKey(299)))).toBe(text(makeValue(299)));
     expectCorruption(await thrownBy(() => engine.get(makeKey(150))), file, offset, "get, later");
     await engine.close();
-    const reopened = await openTiny(fileSystem);
+    const reopened = await openTinyLsm(fileSystem);
     expect(text(await reopened.get(makeKey(3)))).toBe("new");
     expectCorruption(
       await thrownBy(() => reopened.get(makeKey(150))),
@@ -163,7 +163,7 @@ describe("a failed read in lsm", () => {
     let failed = 0;
     for (let failAt = 1; failAt < 60; failAt++) {
       for (const reverse of [false, true]) {
-        const engine = await openTiny(fileSystem);
+        const engine = await openTinyLsm(fileSystem);
         const cursor = engine.scan({ reverse });
         fileSystem.failAt = failAt;
         const seen: string[] = [];

@@ -13,7 +13,12 @@ import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, readContents } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
 import { samplePositions } from "./sample-positions.ts";
-import { expectOnlyListed, expectSettled, openTiny, settle } from "./tiny-levels.ts";
+import {
+  drainBackgroundWork,
+  expectFilesMatchManifest,
+  expectSettled,
+  openTinyLsm,
+} from "./tiny-levels.ts";
 
 const STEPS = 260;
 const KEYS = 90;
@@ -105,21 +110,21 @@ async function writeDespiteErrors(
     }
     if (step % 100 === 99) await engine.compact().catch(recordError);
   }
-  await settle();
+  await drainBackgroundWork();
 }
 
 describe("lsm when two parts of a compaction fail", () => {
   it("keeps every file that the manifest may list", async () => {
     const fileSystem = new DoubleFaultFileSystem();
     const acknowledged = new Map<string, string>();
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     await writeDespiteErrors({ engine, acknowledged, codes: new Set() }, STEPS, 5);
     for (let i = 0; i < KEYS; i++) {
       const key = `key${String(i).padStart(3, "0")}`;
       await engine.put(bytes(key), bytes("again"));
       acknowledged.set(key, "again");
     }
-    await settle();
+    await drainBackgroundWork();
     fileSystem.nextFault = "table";
     // Spares the table of the flush. The fault hits one of three parts that are merged at once.
     fileSystem.tablesSpared = 1;
@@ -130,7 +135,7 @@ describe("lsm when two parts of a compaction fail", () => {
     const listed = readManifest(fileSystem, STORE_DIR)!.map(({ name }) => name);
     expect(listed.filter((name) => !present.includes(name))).toEqual([]);
     await engine.close().catch(() => {});
-    const reopened = await openTiny(fileSystem);
+    const reopened = await openTinyLsm(fileSystem);
     expect(await readContents(reopened)).toEqual(new Map([...acknowledged].sort()));
     await reopened.close();
   });
@@ -147,7 +152,7 @@ describe("lsm when one file system call fails", () => {
     "with %s, reports the error, loses nothing, and continues without a reopen: %o",
     async (code, settings, shift) => {
       const reference = new FaultyFileSystem({}, new MemoryFileSystem());
-      const referenceEngine = await openTiny(reference, { settings });
+      const referenceEngine = await openTinyLsm(reference, { settings });
       const first = reference.operations + 1;
       await writeDespiteErrors(
         { engine: referenceEngine, acknowledged: new Map(), codes: new Set() },
@@ -163,7 +168,7 @@ describe("lsm when one file system call fails", () => {
         const fileSystem = new RecordingFileSystem({ failAt, code, partial: 0.5 }, memory);
         const acknowledged = new Map<string, string>();
         const codes = new Set<string>();
-        const engine = await openTiny(fileSystem, { settings });
+        const engine = await openTinyLsm(fileSystem, { settings });
         await writeDespiteErrors({ engine, acknowledged, codes }, STEPS, 5);
         expect(await readContents(engine), label).toEqual(acknowledged);
         if (!codes.has("ENGINE_READ_ONLY")) {
@@ -171,20 +176,20 @@ describe("lsm when one file system call fails", () => {
           await writeDespiteErrors({ engine, acknowledged, codes: later }, 60, 6);
           expect([...later], `${label}: errors of later writes`).toEqual([]);
           await engine.compact();
-          await settle();
+          await drainBackgroundWork();
           expect(await readContents(engine), label).toEqual(acknowledged);
           expect((await engine.verify()).problems, label).toEqual([]);
           // A file that could not be removed is removed at the next open.
           if (fileSystem.failed !== "remove")
-            expectOnlyListed(memory, `${label}, after later writes`);
+            expectFilesMatchManifest(memory, `${label}, after later writes`);
         }
         await engine.close().catch((error) => expect(error, label).toBeInstanceOf(EngineError));
         expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
         fileSystem.simulateExit();
-        const reopened = await openTiny(memory, { settings });
+        const reopened = await openTinyLsm(memory, { settings });
         expect(await readContents(reopened), `${label}: after reopening`).toEqual(acknowledged);
-        await settle();
-        expectOnlyListed(memory, label);
+        await drainBackgroundWork();
+        expectFilesMatchManifest(memory, label);
         await reopened.close();
         for (const errorCode of codes) seen.add(errorCode);
       }
@@ -205,13 +210,13 @@ describe("lsm when one file system call fails", () => {
     async (level, grouping) => {
       const options = { durability: level, writeGrouping: grouping };
       const counted = new FaultyFileSystem({ only: "syncDir" }, new MemoryFileSystem());
-      await (await openTiny(counted, options)).close();
+      await (await openTinyLsm(counted, options)).close();
       let readOnly = 0;
       for (let failAt = counted.operations; failAt < 40; failAt++) {
         const label = `folder sync ${failAt}`;
         const memory = new MemoryFileSystem();
         const fileSystem = new FaultyFileSystem({ failAt, code: "EIO", only: "syncDir" }, memory);
-        const engine = await openTiny(fileSystem, options);
+        const engine = await openTinyLsm(fileSystem, options);
         const value = bytes("v".repeat(30_000));
         const kept: string[] = [];
         const codes: string[] = [];
@@ -227,7 +232,7 @@ describe("lsm when one file system call fails", () => {
           // it.
           for (let microtask = i % 9; microtask > 0; microtask--) await undefined;
         }
-        await settle();
+        await drainBackgroundWork();
         const first = codes.indexOf("ENGINE_READ_ONLY");
         if (first >= 0) {
           readOnly++;
@@ -237,11 +242,11 @@ describe("lsm when one file system call fails", () => {
         await engine.close().catch(() => {});
         expect(fileSystem.openFiles, `${label}: files left open`).toBe(0);
         fileSystem.simulateExit();
-        const reopened = await openTiny(memory);
+        const reopened = await openTinyLsm(memory);
         const found = [...(await readContents(reopened)).keys()];
         expect(found, label).toEqual(kept);
-        await settle();
-        expectOnlyListed(memory, label);
+        await drainBackgroundWork();
+        expectFilesMatchManifest(memory, label);
         await reopened.close();
       }
       expect(readOnly).toBeGreaterThan(5);
@@ -250,7 +255,7 @@ describe("lsm when one file system call fails", () => {
 
   it("rejects writers that wait for a failed flush, and resumes when space is freed", async () => {
     const fileSystem = new FullForTablesFileSystem();
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     const value = bytes("v".repeat(10_000));
     const kept: string[] = [];
     for (const isFull of [true, false, true, false]) {
@@ -272,7 +277,7 @@ describe("lsm when one file system call fails", () => {
       expect([...(await readContents(engine)).keys()].sort()).toEqual([...kept].sort());
     }
     await engine.close();
-    const reopened = await openTiny(fileSystem);
+    const reopened = await openTinyLsm(fileSystem);
     expect((await readContents(reopened)).size).toBe(kept.length);
     await reopened.close();
   });
@@ -280,7 +285,7 @@ describe("lsm when one file system call fails", () => {
   it("leaves no stray logs when a full disk fails repeated memtable switches", async () => {
     const memory = new MemoryFileSystem();
     const fileSystem = new FaultyFileSystem({}, memory);
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     const value = bytes("v".repeat(30_000));
     await engine.put(bytes("a"), value);
     await engine.put(bytes("b"), value);

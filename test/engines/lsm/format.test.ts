@@ -57,7 +57,7 @@ describe("the FORMAT.md of lsm", () => {
     expect([text(metadata.smallest), text(metadata.largest)]).toEqual(["key1", "kiwi"]);
     const table = openTable(fileSystem, metadata);
     expect(readGroups([[table]]).map(formatTestEntry)).toEqual(ENTRIES.map(formatTestEntry));
-    expect(table.map().index.offsets).toEqual(Float64Array.of(0, 0x47, 0x5c));
+    expect(table.loadIndexAndFilter().index.offsets).toEqual(Float64Array.of(0, 0x47, 0x5c));
   });
 
   it("has an example table that the engine writes byte for byte", () => {

@@ -80,11 +80,13 @@ test("a table records its filter kind, and a filter of unknown kind is ignored",
   const { id } = writeTable(fileSystem, 3, entries, FUSE);
   const metadata = readTableMetadata(fileSystem.openSync(getTablePath(STORE_DIR, id), "read"), id);
   expect(metadata).toMatchObject({ filterKind: 1, filterProbes: 8 });
-  const { filter } = openTable(fileSystem, metadata).map();
+  const { filter } = openTable(fileSystem, metadata).loadIndexAndFilter();
   expect(filter?.mayContain(hashKey(bytes("k10")))).toBe(true);
   const absent = Array.from({ length: 100 }, (_, i) => hashKey(bytes(`absent${i}`)));
   expect(absent.filter((hash) => filter!.mayContain(hash)).length).toBeLessThan(10);
-  expect(openTable(fileSystem, { ...metadata, filterKind: 7 }).map().filter).toBeUndefined();
+  expect(
+    openTable(fileSystem, { ...metadata, filterKind: 7 }).loadIndexAndFilter().filter,
+  ).toBeUndefined();
   expect(openFilter({ ...metadata, filterLength: 0 }, new Uint8Array(0))).toBeUndefined();
 });
 

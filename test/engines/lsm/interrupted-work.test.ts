@@ -9,7 +9,12 @@ import { Random } from "../../../workloads/random.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { bytes, createXorshift, readContents } from "../support/stores.ts";
 import { samplePositions } from "./sample-positions.ts";
-import { expectOnlyListed, openTiny, readTableLevels, settle } from "./tiny-levels.ts";
+import {
+  drainBackgroundWork,
+  expectFilesMatchManifest,
+  openTinyLsm,
+  readTableLevels,
+} from "./tiny-levels.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;
 const STEPS = 260;
@@ -41,7 +46,7 @@ async function writeSteps(engine: Engine, progress: Progress): Promise<void> {
     for (let microtask = random(6); microtask > 0; microtask--) await undefined;
     if (step === 200) await engine.compact();
   }
-  await settle();
+  await drainBackgroundWork();
 }
 
 function hasSameContent(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
@@ -69,14 +74,14 @@ async function runUntilCrash(
   const progress: Progress = { states: [new Map()], acknowledged: 0 };
   let deepest = 0;
   try {
-    const engine = await openTiny(fileSystem, { durability, settings });
+    const engine = await openTinyLsm(fileSystem, { durability, settings });
     await writeSteps(engine, progress);
     deepest = Math.max(...readTableLevels(fileSystem).values());
     await engine.close();
   } catch (error) {
     if (!disk.hasCrashed) throw error;
   }
-  await settle();
+  await drainBackgroundWork();
   const { operations } = disk;
   applyCrash(disk, crashKind, operation === NEVER ? 0 : operation);
   return { disk, progress, operations, deepest };
@@ -103,7 +108,7 @@ describe("lsm interrupted during background work", () => {
         const label = `${durability}, ${crashKind} at operation ${operation} of ${operations}`;
         const { disk, progress } = await runUntilCrash(options, operation, crashKind);
         const fileSystem = new FaultyFileSystem({}, disk.mount());
-        const engine = await openTiny(fileSystem, options);
+        const engine = await openTinyLsm(fileSystem, options);
         const found = await readContents(engine);
         const state = progress.states.findLastIndex((candidate) =>
           hasSameContent(candidate, found),
@@ -114,8 +119,8 @@ describe("lsm interrupted during background work", () => {
         ).toBeGreaterThanOrEqual(progress.acknowledged);
         expect((await engine.verify()).problems, label).toEqual([]);
         await engine.compact();
-        await settle();
-        expectOnlyListed(fileSystem, label);
+        await drainBackgroundWork();
+        expectFilesMatchManifest(fileSystem, label);
         expect(hasSameContent(await readContents(engine), found), `${label}: after compact`).toBe(
           true,
         );

@@ -17,12 +17,12 @@ const SEEDS = NIGHTLY ? 12 : 1;
 const STEPS = NIGHTLY ? 6000 : 2000;
 
 async function runSeed(
-  parts: Omit<RandomRunOptions, "random" | "label">,
+  options: Omit<RandomRunOptions, "random" | "label">,
   seed: number,
   steps: number,
 ): Promise<RunTally> {
-  const label = `seed ${seed}, ${JSON.stringify(parts.settings)}, ${parts.background}`;
-  const run = await RandomRun.start({ ...parts, random: createXorshift(seed), label });
+  const label = `seed ${seed}, ${JSON.stringify(options.settings)}, ${options.background}`;
+  const run = await RandomRun.start({ ...options, random: createXorshift(seed), label });
   await run.runSteps(steps);
   return run.tally;
 }
@@ -46,8 +46,8 @@ describe("lsm compared with a sorted map", () => {
       let moves = 0;
       for (let seed = 1; seed <= SEEDS; seed++) {
         const fileSystem = new MemoryFileSystem();
-        const parts = { fileSystem, dir: STORE_DIR, settings, background: "inline" } as const;
-        const tally = await runSeed(parts, seed, STEPS);
+        const options = { fileSystem, dir: STORE_DIR, settings, background: "inline" } as const;
+        const tally = await runSeed(options, seed, STEPS);
         const label = `seed ${seed}: ${JSON.stringify(tally)}`;
         expect(tally.flushes, label).toBeGreaterThan(20);
         expect(tally.merges, label).toBeGreaterThan(10);
@@ -68,8 +68,13 @@ describe("lsm compared with a sorted map", () => {
     async (settings) => {
       await inTempDir(async (temporary) => {
         const dir = path.join(temporary, "store");
-        const parts = { fileSystem: nodeFileSystem, dir, settings, background: "worker" } as const;
-        const tally = await runSeed(parts, 77, NIGHTLY ? 20_000 : 500);
+        const options = {
+          fileSystem: nodeFileSystem,
+          dir,
+          settings,
+          background: "worker",
+        } as const;
+        const tally = await runSeed(options, 77, NIGHTLY ? 20_000 : 500);
         expect(tally.merges, JSON.stringify(tally)).toBeGreaterThan(2);
       });
     },

@@ -7,7 +7,7 @@ import { WorkerBackground } from "../../../engines/lsm/background.ts";
 import { Pace } from "../../../engines/lsm/job.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
 /** A memtable holds about 60 values of this size. */
 const VALUE = new Uint8Array(1000);
@@ -27,7 +27,7 @@ async function runDuringFlush(
     const onEvent = () => {
       isFlushing = true;
     };
-    const engine = await openTiny(nodeFileSystem, {
+    const engine = await openTinyLsm(nodeFileSystem, {
       dir,
       background: "worker",
       spreadsWork,

@@ -8,7 +8,12 @@ import type { EngineError } from "../../../engines/errors.ts";
 import { FaultyFileSystem } from "../support/faulty-filesystem.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, readContents, text } from "../support/stores.ts";
-import { expectOnlyListed, listTableFiles, openTiny, settle } from "./tiny-levels.ts";
+import {
+  drainBackgroundWork,
+  expectFilesMatchManifest,
+  listTableFiles,
+  openTinyLsm,
+} from "./tiny-levels.ts";
 
 const KEYS = 700;
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
@@ -28,7 +33,7 @@ function listExpectedRecords(prefix: string): string[] {
 }
 
 async function open(fileSystem: FaultyFileSystem) {
-  const engine = await openTiny(fileSystem);
+  const engine = await openTinyLsm(fileSystem);
   const fill = async (prefix: string) => {
     for (let i = 0; i < KEYS; i++) await engine.put(key(i), bytes(prefix + "v".repeat(300)));
   };
@@ -49,7 +54,7 @@ describe("lsm cursors and snapshots", () => {
     const pinned = listTableFiles(fileSystem);
     await fill("two");
     await engine.compact();
-    await settle();
+    await drainBackgroundWork();
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(true);
     expect(await readRemaining(forward)).toEqual(listExpectedRecords("one").slice(started));
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(true);
@@ -57,7 +62,7 @@ describe("lsm cursors and snapshots", () => {
     await forward.close();
     await backward.close();
     for (const table of pinned) expect(fileSystem.existsSync(table), table).toBe(false);
-    expectOnlyListed(fileSystem, "after closing both cursors");
+    expectFilesMatchManifest(fileSystem, "after closing both cursors");
     expect(await readRemaining(engine.scan())).toEqual(listExpectedRecords("two"));
     await engine.close();
     expect(fileSystem.openFiles).toBe(0);
@@ -71,8 +76,8 @@ describe("lsm cursors and snapshots", () => {
     const snapshot = engine.snapshot();
     await fill("two");
     await engine.compact();
-    await settle();
-    expectOnlyListed(fileSystem, "while a memtable is pinned");
+    await drainBackgroundWork();
+    expectFilesMatchManifest(fileSystem, "while a memtable is pinned");
     expect(await readRemaining(cursor)).toEqual(listExpectedRecords("one").slice(0, 100));
     expect(text(await engine.get(key(7), snapshot))).toBe("one7");
     expect(await engine.get(key(100), snapshot)).toBeUndefined();
@@ -112,7 +117,7 @@ describe("lsm cursors and snapshots", () => {
     snapshots[2]!.close();
     await engine.compact();
     expect(listTableFiles(fileSystem), "after closing all snapshots").toEqual([]);
-    expectOnlyListed(fileSystem, "after closing all snapshots");
+    expectFilesMatchManifest(fileSystem, "after closing all snapshots");
     await engine.close();
   });
 
@@ -144,12 +149,12 @@ describe("lsm cursors and snapshots", () => {
     await engine.close();
     expect(fileSystem.openFiles, "files left open").toBe(0);
     const before = fileSystem.operations;
-    const next = await openTiny(memory);
+    const next = await openTinyLsm(memory);
     await expect(async () => cursor.next()).rejects.toMatchObject({ code: "ENGINE_CLOSED" });
     await cursor.close();
     expect(fileSystem.operations, "file operations after the engine closed").toBe(before);
     expect(await readRemaining(next.scan())).toEqual(listExpectedRecords("two"));
-    expectOnlyListed(memory, "after reopening");
+    expectFilesMatchManifest(memory, "after reopening");
     await next.close();
   });
 
@@ -158,7 +163,7 @@ describe("lsm cursors and snapshots", () => {
       const fileSystem = new FaultyFileSystem({}, new MemoryFileSystem());
       const settings = { memtableBytes: 1024 * 1024 };
       const sizes = { cacheBytes: 2 * settings.memtableBytes, settings };
-      const engine = await openTiny(fileSystem, { writeGrouping: "tick", ...sizes });
+      const engine = await openTinyLsm(fileSystem, { writeGrouping: "tick", ...sizes });
       const edge = reverse ? "a" : "z";
       for (let i = 0; i < 40; i++) await engine.put(bytes(`m${i + 10}`), bytes("v".repeat(4000)));
       const refused = engine.put(bytes(edge), bytes("refused ".repeat(100)));

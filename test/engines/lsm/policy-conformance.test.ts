@@ -186,14 +186,14 @@ describe("the crash cycles on a real store", () => {
   });
 
   it("detect a level 0 with too many tables", async () => {
-    const longer = { ...(await loadPolicy(CORRECT_POLICY_FILE))!, runs: 0 };
-    const found = await runPolicyCrashCycles(longer, CORRECT_POLICY_FILE, SEED);
+    const withNoRunsAllowed = { ...(await loadPolicy(CORRECT_POLICY_FILE))!, runs: 0 };
+    const found = await runPolicyCrashCycles(withNoRunsAllowed, CORRECT_POLICY_FILE, SEED);
     expect(Object.keys(getViolations(found))).toEqual(["P4"]);
   });
 
   it("detect too much unmerged data", async () => {
-    const loose = { ...findLoadedPolicy("tiered")!, onlyRuns: false };
-    const found = await runPolicyCrashCycles(loose, "tiered", SEED);
+    const withSpaceLimit = { ...findLoadedPolicy("tiered")!, onlyRuns: false };
+    const found = await runPolicyCrashCycles(withSpaceLimit, "tiered", SEED);
     expect(Object.keys(getViolations(found))).toEqual(["spacePercentMax"]);
   });
 

@@ -24,12 +24,12 @@ import {
   type ModelState,
 } from "./run-values.ts";
 import {
-  expectOnlyListed,
+  drainBackgroundWork,
+  expectFilesMatchManifest,
   expectSettled,
-  openTiny,
+  openTinyLsm,
   readTableLevels,
   type Settings,
-  settle,
 } from "./tiny-levels.ts";
 
 const KEYS = 900;
@@ -59,7 +59,7 @@ function openRun(
   tally: RunTally,
 ): Promise<Engine> {
   const onEvent = (event: EngineEvent) => tally.recordEvent(event);
-  return openTiny(fileSystem, { dir, settings, background, onEvent });
+  return openTinyLsm(fileSystem, { dir, settings, background, onEvent });
 }
 
 export class RandomRun {
@@ -71,16 +71,16 @@ export class RandomRun {
   #step = 0;
   readonly tally: RunTally;
 
-  private constructor(parts: RandomRunOptions, engine: Engine, tally: RunTally) {
-    this.#options = parts;
+  private constructor(options: RandomRunOptions, engine: Engine, tally: RunTally) {
+    this.#options = options;
     this.#engine = engine;
     this.tally = tally;
   }
 
   /** Starts a run on a new store. */
-  static async start(parts: RandomRunOptions): Promise<RandomRun> {
+  static async start(options: RandomRunOptions): Promise<RandomRun> {
     const tally = new RunTally();
-    return new RandomRun(parts, await openRun(parts, tally), tally);
+    return new RandomRun(options, await openRun(options, tally), tally);
   }
 
   /**
@@ -95,9 +95,13 @@ export class RandomRun {
     for (const view of this.#snapshots) view.handle.close();
     this.#snapshots = [];
     await this.#waitFor(this.#engine.compact(), "compact");
-    await settle();
+    await drainBackgroundWork();
     await this.#readAll();
-    expectOnlyListed(this.#options.fileSystem, this.#formatLabel("compacted"), this.#options.dir);
+    expectFilesMatchManifest(
+      this.#options.fileSystem,
+      this.#formatLabel("compacted"),
+      this.#options.dir,
+    );
     expect((await this.#engine.verify()).problems, this.#formatLabel("verify")).toEqual([]);
     await this.#engine.close();
   }
@@ -268,7 +272,11 @@ export class RandomRun {
     this.#snapshots = [];
     await this.#engine.close();
     this.tally.reopenings++;
-    expectOnlyListed(this.#options.fileSystem, this.#formatLabel("closed"), this.#options.dir);
+    expectFilesMatchManifest(
+      this.#options.fileSystem,
+      this.#formatLabel("closed"),
+      this.#options.dir,
+    );
     this.#engine = await openRun(this.#options, this.tally);
   }
 
@@ -276,7 +284,7 @@ export class RandomRun {
     const dir = path.join(path.dirname(this.#options.dir), `copy${this.#step}`);
     const state = new Map(this.#model);
     await this.#engine.checkpoint(dir);
-    const copy = await openTiny(this.#options.fileSystem, {
+    const copy = await openTinyLsm(this.#options.fileSystem, {
       dir,
       settings: this.#options.settings,
     });

@@ -6,7 +6,7 @@ import { describe, expect, it } from "vitest";
 import type { Engine } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, readContents, text } from "../support/stores.ts";
-import { openTiny, readTableLevels, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, openTinyLsm, readTableLevels } from "./tiny-levels.ts";
 
 const key = (i: number) => bytes(`key${String(i).padStart(4, "0")}`);
 const LONG_VALUE = new Uint8Array(2000).fill(0x76);
@@ -23,7 +23,7 @@ async function scanKeys(engine: Engine, options: Parameters<Engine["scan"]>[0]):
 
 describe("lsm does not", () => {
   it("resurrect deleted keys in a manual compaction (LevelDB 178)", async () => {
-    const engine = await openTiny(new MemoryFileSystem());
+    const engine = await openTinyLsm(new MemoryFileSystem());
     for (let i = 0; i < 300; i++) await engine.put(key(i), LONG_VALUE);
     await engine.compact();
     for (let i = 0; i < 300; i++) await engine.put(key(i), LONG_VALUE);
@@ -40,7 +40,7 @@ describe("lsm does not", () => {
 
   it("split a key's versions across tables, even if snapshots keep many of them", async () => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     const snapshots = Array.from({ length: 40 }, () => {
       engine.put(key(5), LONG_VALUE);
       return engine.snapshot();
@@ -61,7 +61,7 @@ describe("lsm does not", () => {
   });
 
   it("skip a key in a reverse scan across memtable and tables (LevelDB 200)", async () => {
-    const engine = await openTiny(new MemoryFileSystem());
+    const engine = await openTinyLsm(new MemoryFileSystem());
     await engine.put(bytes("1"), bytes("b"));
     await engine.put(bytes("2"), bytes("c"));
     await engine.put(bytes("3"), bytes("d"));
@@ -77,7 +77,7 @@ describe("lsm does not", () => {
   });
 
   it("lose keys in a loop of puts, deletes and snapshots (LevelDB 320)", async () => {
-    const engine = await openTiny(new MemoryFileSystem());
+    const engine = await openTinyLsm(new MemoryFileSystem());
     const model = new Map<string, string>();
     for (let round = 0; round < 4000; round++) {
       const name = text(key((round * 7919) % 300))!;
@@ -102,7 +102,7 @@ describe("lsm does not", () => {
 
   it("drop a tombstone that hides a deeper value outside the key range of level 0", async () => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     for (let i = 0; i < 60; i++) await engine.put(key(i), LONG_VALUE);
     await engine.compact();
     expect(Math.min(...readTableLevels(fileSystem).values())).toBeGreaterThan(1);
@@ -114,7 +114,7 @@ describe("lsm does not", () => {
         await engine.put(key(i - round), LONG_VALUE.subarray(0, 10));
         await engine.delete(key(1));
       }
-      await settle();
+      await drainBackgroundWork();
       expect(await engine.get(key(1)), `round ${round}`).toBeUndefined();
       expect((await scanKeys(engine, { lt: key(3) })).includes("key0001")).toBe(false);
     }
@@ -123,14 +123,14 @@ describe("lsm does not", () => {
 
   it("resurrect deleted keys after switching from leveled to tiered", async () => {
     const fileSystem = new MemoryFileSystem();
-    const leveled = await openTiny(fileSystem);
+    const leveled = await openTinyLsm(fileSystem);
     for (let i = 0; i < 60; i++) await leveled.put(key(i), LONG_VALUE);
     await leveled.compact();
     await leveled.close();
-    const engine = await openTiny(fileSystem, { settings: { tiered: true } });
+    const engine = await openTinyLsm(fileSystem, { settings: { tiered: true } });
     for (let i = 0; i < 30; i++) await engine.delete(key(i));
     for (let round = 0; round < 300; round++) await engine.put(key(50 + (round % 10)), LONG_VALUE);
-    await settle();
+    await drainBackgroundWork();
     expect((await readContents(engine)).size).toBe(30);
     await engine.compact();
     expect((await readContents(engine)).size).toBe(30);
@@ -139,13 +139,13 @@ describe("lsm does not", () => {
 
   it("treat a write after reopening as older than the data in tables", async () => {
     const fileSystem = new MemoryFileSystem();
-    const first = await openTiny(fileSystem);
+    const first = await openTinyLsm(fileSystem);
     // The snapshot makes the table keep its sequence numbers, and the log is empty at close.
     first.snapshot();
     for (let i = 0; i < 50; i++) await first.put(key(i % 5), bytes(`old${i}`));
     await first.compact();
     await first.close();
-    const engine = await openTiny(fileSystem);
+    const engine = await openTinyLsm(fileSystem);
     const snapshot = engine.snapshot();
     for (let i = 0; i < 5; i++) await engine.put(key(i), bytes("new"));
     await engine.compact();
@@ -156,9 +156,9 @@ describe("lsm does not", () => {
 
   it("flush an empty memtable", async () => {
     const fileSystem = new MemoryFileSystem();
-    await (await openTiny(fileSystem)).close();
+    await (await openTinyLsm(fileSystem)).close();
     for (const durability of ["group", "sync", "os"] as const) {
-      const engine = await openTiny(fileSystem, { durability });
+      const engine = await openTinyLsm(fileSystem, { durability });
       await engine.compact();
       await engine.close();
     }

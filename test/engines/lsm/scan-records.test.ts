@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import type { Engine, ScanOptions, Snapshot } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, text } from "../support/stores.ts";
-import { openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, openTinyLsm } from "./tiny-levels.ts";
 
 const KEYS = 3000;
 /** This many repetitions make a value too long for the byte-by-byte copy path. */
@@ -31,37 +31,40 @@ async function scanAndOverwriteChunks(engine: Engine, options: ScanOptions): Pro
 }
 
 test("scans return copies of the newest records, for any direction, range and limit", async () => {
-  const engine = await openTiny(new MemoryFileSystem(), {
+  const engine = await openTinyLsm(new MemoryFileSystem(), {
     cacheBytes: 1024 * 1024,
     settings: { blockBytes: 4096, tableBytes: 32 * 1024, levelBaseBytes: 64 * 1024 },
   });
-  const below = createXorshift(7);
+  const random = createXorshift(7);
   const model = new Map<string, string>();
   for (let i = 0; i < 4 * KEYS; i++) {
-    const key = `key${String(below(KEYS)).padStart(5, "0")}`;
-    if (below(5) === 0) {
+    const key = `key${String(random(KEYS)).padStart(5, "0")}`;
+    if (random(5) === 0) {
       await engine.delete(bytes(key));
       model.delete(key);
       continue;
     }
-    const value = `${i}`.repeat(below(50) === 0 ? LONG_REPETITIONS : 1 + below(20));
+    const value = `${i}`.repeat(random(50) === 0 ? LONG_REPETITIONS : 1 + random(20));
     await engine.put(bytes(key), bytes(value));
     model.set(key, value);
   }
-  await settle();
+  await drainBackgroundWork();
   expect(engine.stats().levels!.filter(({ files }) => files > 0).length).toBeGreaterThan(1);
   const sorted = [...model].map(([key, value]) => `${key}=${value}`).sort();
-  const randomKey = () => `key${String(below(KEYS)).padStart(5, "0")}`;
+  const randomKey = () => `key${String(random(KEYS)).padStart(5, "0")}`;
   const options: ScanOptions[] = [{}, { reverse: true }, { keysOnly: true }];
   for (let round = 0; round < 50; round++) {
     const [from = "", to = ""] = [randomKey(), randomKey()].sort();
-    options.push({ gte: bytes(from), limit: 1 + below(100) });
-    options.push({ lt: bytes(from), limit: 1 + below(100), reverse: true });
-    const range = { [below(2) ? "gt" : "gte"]: bytes(from), [below(2) ? "lt" : "lte"]: bytes(to) };
-    options.push({ ...range, reverse: below(2) === 0, keysOnly: below(4) === 0 });
+    options.push({ gte: bytes(from), limit: 1 + random(100) });
+    options.push({ lt: bytes(from), limit: 1 + random(100), reverse: true });
+    const range = {
+      [random(2) ? "gt" : "gte"]: bytes(from),
+      [random(2) ? "lt" : "lte"]: bytes(to),
+    };
+    options.push({ ...range, reverse: random(2) === 0, keysOnly: random(4) === 0 });
     // A limit of 1 takes a separate code path (first-record.ts).
-    options.push({ ...range, limit: 1, keysOnly: below(4) === 0 });
-    options.push({ gte: bytes(from.slice(0, 3 + below(6))), limit: 1 });
+    options.push({ ...range, limit: 1, keysOnly: random(4) === 0 });
+    options.push({ gte: bytes(from.slice(0, 3 + random(6))), limit: 1 });
   }
   const expectAll = async (snapshot?: Snapshot): Promise<void> => {
     for (const scanOptions of options) {
@@ -80,14 +83,14 @@ test("scans return copies of the newest records, for any direction, range and li
   options.push({ limit: 1 }, { gt: bytes("key99999"), limit: 1 });
   await expectAll();
   // The reads above caused the tables to be unpacked into memory; scan them again in that form.
-  await settle();
+  await drainBackgroundWork();
   await expectAll();
   const before = engine.snapshot();
   for (let i = 0; i < 4 * KEYS; i++) {
-    if (below(5) === 0) await engine.delete(bytes(randomKey()));
-    else await engine.put(bytes(randomKey()), bytes("later".repeat(1 + below(20))));
+    if (random(5) === 0) await engine.delete(bytes(randomKey()));
+    else await engine.put(bytes(randomKey()), bytes("later".repeat(1 + random(20))));
   }
-  await settle();
+  await drainBackgroundWork();
   await expectAll(before);
   await engine.close();
 });

@@ -4,14 +4,14 @@
 import { describe, expect, it } from "vitest";
 import { completeLsmSettings } from "../../../engines/lsm/settings.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
 const KIB = 1024;
 
 describe("the lsm setting memtableBytes", () => {
   const openAndClose = async (memtableBytes: number, cacheBytes: number) => {
     const settings = { memtableBytes };
-    const engine = await openTiny(new MemoryFileSystem(), { cacheBytes, settings });
+    const engine = await openTinyLsm(new MemoryFileSystem(), { cacheBytes, settings });
     await engine.close();
   };
 

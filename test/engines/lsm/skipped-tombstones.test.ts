@@ -8,7 +8,7 @@ import { DELETES_SKIPPED_MAX } from "../../../engines/lsm/compaction-plan.ts";
 import { readTableMetadata } from "../../../engines/lsm/table-file.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, readContents, text } from "../support/stores.ts";
-import { listTableFiles, openTiny, type Settings, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, listTableFiles, openTinyLsm, type Settings } from "./tiny-levels.ts";
 
 const DELETES = 5000;
 /** The number of reads that it takes to reach the threshold of skipped tombstones. */
@@ -35,7 +35,7 @@ class TestStore {
 
   static async open(settings: Settings = {}): Promise<TestStore> {
     const store = new TestStore();
-    store.engine = await openTiny(store.fileSystem, {
+    store.engine = await openTinyLsm(store.fileSystem, {
       cacheBytes: 8 * 1024 * 1024,
       settings: { ...LARGE_SIZES, ...settings },
       onEvent: ({ kind, phase }) => {
@@ -52,7 +52,7 @@ class TestStore {
    */
   async deleteAll(): Promise<void> {
     await this.engine.compact();
-    await settle();
+    await drainBackgroundWork();
     for (let i = 0; i < DELETES; i++) await this.engine.delete(makeKey(i));
     this.events.length = 0;
   }
@@ -81,16 +81,16 @@ describe("tombstones that slow down reads in lsm", () => {
       const store = await TestStore.open(settings);
       await store.deleteAll();
       for (let read = 1; read < READS; read++) expect(await store.scanFirstKey()).toBe("last");
-      await settle();
+      await drainBackgroundWork();
       expect(store.events, "one read before the threshold").toEqual([]);
       expect(await store.scanFirstKey()).toBe("last");
-      await settle();
+      await drainBackgroundWork();
       expect(store.events[0]).toBe("flush");
       expect(store.events).toContain("compaction");
       expect(store.countTombstonesOnDisk()).toBe(0);
       store.events.length = 0;
       for (let read = 0; read <= READS; read++) expect(await store.scanFirstKey()).toBe("last");
-      await settle();
+      await drainBackgroundWork();
       expect(store.events, "no tombstones are left to skip").toEqual([]);
       await store.engine.close();
     },
@@ -103,21 +103,21 @@ describe("tombstones that slow down reads in lsm", () => {
     await store.engine.close();
     const settings = { ...LARGE_SIZES, memtableBytes: 64 * 1024 };
     const events: string[] = [];
-    const engine = await openTiny(store.fileSystem, {
+    const engine = await openTinyLsm(store.fileSystem, {
       cacheBytes: 8 * 1024 * 1024,
       settings,
       onEvent: ({ kind }) => events.push(kind),
     });
     store.engine = engine;
-    await settle();
+    await drainBackgroundWork();
     expect(store.countTombstonesOnDisk(), "the oversized log was flushed to a table").toBe(DELETES);
     events.length = 0;
     const backward = { reverse: true, lt: LAST };
     for (let read = 1; read < READS; read++) expect(await store.scanFirstKey(backward)).toBe("a");
-    await settle();
+    await drainBackgroundWork();
     expect(events).toEqual([]);
     expect(await store.scanFirstKey(backward)).toBe("a");
-    await settle();
+    await drainBackgroundWork();
     expect(events).toContain("compaction");
     expect(store.countTombstonesOnDisk()).toBe(0);
     await engine.close();
@@ -130,19 +130,19 @@ describe("tombstones that slow down reads in lsm", () => {
     const snapshot = engine.snapshot();
     await store.deleteAll();
     for (let read = 0; read < 2 * READS; read++) expect(await store.scanFirstKey()).toBe("last");
-    await settle();
+    await drainBackgroundWork();
     expect(store.events).toEqual([]);
     await engine.compact();
     store.events.length = 0;
     expect(store.countTombstonesOnDisk()).toBe(DELETES);
     for (let read = 0; read < 2 * READS; read++) expect(await store.scanFirstKey()).toBe("last");
-    await settle();
+    await drainBackgroundWork();
     expect(store.events).toEqual([]);
     expect(text(await engine.get(makeKey(7), snapshot))).toBe("value7");
     expect(await store.scanFirstKey({ snapshot })).toBe("key0000");
     snapshot.close();
     for (let read = 0; read < READS; read++) expect(await store.scanFirstKey()).toBe("last");
-    await settle();
+    await drainBackgroundWork();
     expect(store.countTombstonesOnDisk()).toBe(0);
     await engine.close();
   });

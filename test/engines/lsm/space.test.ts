@@ -7,7 +7,7 @@ import type { Engine } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { createXorshift } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, openTinyLsm } from "./tiny-levels.ts";
 
 const KIB = 1024;
 const VALUE = Buffer.alloc(1000, "v");
@@ -66,10 +66,10 @@ async function write(engine: Engine, disk: MemoryFileSystem, keys: number[]): Pr
 
 it("overwrites stay within the space limit, and stall only briefly", async () => {
   const disk = new MemoryFileSystem();
-  const engine = await openTiny(disk, { settings: SETTINGS });
+  const engine = await openTinyLsm(disk, { settings: SETTINGS });
   const allKeys = Array.from({ length: RECORDS }, (_, i) => (i * 4327) % RECORDS);
   await write(engine, disk, allKeys);
-  await settle();
+  await drainBackgroundWork();
   const random = createXorshift(SEED);
   const { peak, longestWait } = await write(
     engine,

@@ -7,7 +7,7 @@ import { afterEach, describe, expect, it, vi } from "vitest";
 import type { Engine, EngineOptions } from "../../../engines/engine.ts";
 import { nodeFileSystem, yieldToEventLoop } from "../../../engines/storage/machine.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
-import { openTiny } from "./tiny-levels.ts";
+import { openTinyLsm } from "./tiny-levels.ts";
 
 const MIB = 1024 * 1024;
 /** A record with this value is slightly smaller than 1/16 MiB. */
@@ -35,7 +35,7 @@ async function withStore(
     return file;
   });
   await inTempDir(async (dir) => {
-    const engine = await openTiny(nodeFileSystem, {
+    const engine = await openTinyLsm(nodeFileSystem, {
       dir: path.join(dir, "store"),
       background: "worker",
       writeGrouping: "tick",

@@ -47,7 +47,7 @@ function createUnpackedTable(entries: readonly Entry[], options?: TableOptions):
   while (step.done !== true) step = steps.next();
   table.installImage(step.value.image!);
   // Once `map()` has loaded the index, the table no longer needs its file.
-  table.map();
+  table.loadIndexAndFilter();
   table.file.closeSync();
   return table;
 }
@@ -102,7 +102,7 @@ function expectScan(tables: readonly Table[], entries: readonly Entry[], start: 
 
 /** Reads the keys of each block from the file. */
 function readBlockKeys(table: Table): Uint8Array[][] {
-  const { offsets, blockCount } = table.map().index;
+  const { offsets, blockCount } = table.loadIndexAndFilter().index;
   const reader = new BlockReader(table.file, table.metadata.id);
   return Array.from({ length: blockCount }, (_, i) => {
     const run = new EntryRun();
@@ -149,7 +149,7 @@ describe("a table", () => {
     const table = createTable(entries, { blockBytes: 64, filterBitsPerKey: 0, compress: false });
     const blocks = readBlockKeys(table);
     expect(blocks.length).toBeGreaterThan(20);
-    const { index } = table.map();
+    const { index } = table.loadIndexAndFilter();
     for (const [i, keys] of blocks.entries()) {
       const before = blocks[i - 1]?.at(-1);
       if (before !== undefined) expect(Buffer.compare(before, keys[0]!)).toBeLessThan(0);

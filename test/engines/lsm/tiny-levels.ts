@@ -23,7 +23,7 @@ export const TINY_LEVELS: Settings = {
   compress: false,
 };
 
-export function openTiny(
+export function openTinyLsm(
   fileSystem: FileSystem,
   options: Partial<EngineOptions> = {},
 ): Promise<Engine> {
@@ -42,7 +42,11 @@ export function openTiny(
 }
 
 /** Asserts that the data files in the folder are exactly those that the manifest lists. */
-export function expectOnlyListed(fileSystem: FileSystem, what: string, dir = STORE_DIR): void {
+export function expectFilesMatchManifest(
+  fileSystem: FileSystem,
+  what: string,
+  dir = STORE_DIR,
+): void {
   const listed = readManifest(fileSystem, dir)!.map(({ name }) => name);
   const present = fileSystem.listSync(dir).filter((name) => /\.(sst|val|log|tmp)$/.test(name));
   expect(present, `${what}: the files must match the manifest`).toEqual(listed.sort());
@@ -63,7 +67,7 @@ export function listTableFiles(fileSystem: FileSystem, dir = STORE_DIR): string[
 const TICKS_MAX = 20_000;
 
 /** Lets inline background work finish. That work only ever waits for the microtask queue. */
-export async function settle(): Promise<void> {
+export async function drainBackgroundWork(): Promise<void> {
   for (let tick = 0; tick < TICKS_MAX / 10; tick++) await undefined;
 }
 

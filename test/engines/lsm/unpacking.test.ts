@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 import type { Engine, Snapshot } from "../../../engines/engine.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, readContents, text, thrownBy } from "../support/stores.ts";
-import { listTableFiles, openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, listTableFiles, openTinyLsm } from "./tiny-levels.ts";
 
 const KEYS = 2000;
 const key = (i: number) => bytes(`key${String(i).padStart(5, "0")}`);
@@ -18,7 +18,7 @@ const LARGE_CACHE_OPTIONS = {
 };
 
 async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
-  const engine = await openTiny(fileSystem, LARGE_CACHE_OPTIONS);
+  const engine = await openTinyLsm(fileSystem, LARGE_CACHE_OPTIONS);
   for (let i = 0; i < KEYS; i++) await engine.put(key(i), value(i));
   await engine.compact();
   return engine;
@@ -26,7 +26,7 @@ async function openFilledStore(fileSystem: MemoryFileSystem): Promise<Engine> {
 
 async function expectReads(engine: Engine, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++) expect(text(await engine.get(key(i)))).toBe(text(value(i)));
-  await settle();
+  await drainBackgroundWork();
 }
 
 it("a table is served from memory once an eighth of it has been read", async () => {
@@ -82,7 +82,7 @@ it("a damaged table is not unpacked, and a read still reports the damaged file",
 it("reads do not retry a failed flush", async () => {
   const fileSystem = new MemoryFileSystem();
   let flushes = 0;
-  const engine = await openTiny(fileSystem, {
+  const engine = await openTinyLsm(fileSystem, {
     ...LARGE_CACHE_OPTIONS,
     onEvent: ({ kind, phase }) => {
       if (kind === "flush" && phase === "begin") flushes++;
@@ -95,7 +95,7 @@ it("reads do not retry a failed flush", async () => {
   const bytes = [...fileSystem.files().values()].reduce((sum, file) => sum + file.length, 0);
   fileSystem.disk.capacityBytes = bytes + 66 * 1024;
   for (let i = 0; flushes === before; i++) await engine.put(key(i), value(i));
-  await settle();
+  await drainBackgroundWork();
   const failed = flushes;
   await expectReads(engine, KEYS / 2, KEYS);
   expect(flushes).toBe(failed);
@@ -106,7 +106,7 @@ it("reads do not retry a failed flush", async () => {
 it("reads are correct while tables are created, unpacked and removed", async () => {
   for (let seed = 1; seed <= 5; seed++) {
     const random = createXorshift(seed);
-    const engine = await openTiny(new MemoryFileSystem(), { cacheBytes: 1024 * 1024 });
+    const engine = await openTinyLsm(new MemoryFileSystem(), { cacheBytes: 1024 * 1024 });
     const expected = new Map<string, string>();
     const snapshots: { snapshot: Snapshot; state: Map<string, string> }[] = [];
     for (let step = 0; step < 12_000; step++) {
@@ -128,7 +128,7 @@ it("reads are correct while tables are created, unpacked and removed", async () 
         snapshots.unshift({ snapshot: engine.snapshot(), state: new Map(expected) });
         if (snapshots.length > 3) snapshots.pop()!.snapshot.close();
       } else if (kind < 988) await engine.compact();
-      else await settle();
+      else await drainBackgroundWork();
     }
     expect(await readContents(engine), `seed ${seed}`).toEqual(expected);
     for (const { snapshot } of snapshots) snapshot.close();

@@ -15,7 +15,7 @@ import { InlineBackground } from "../../../engines/lsm/background.ts";
 import { lsmModule } from "../../../engines/lsm/lsm.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes } from "../support/stores.ts";
-import { expectSettled, openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, expectSettled, openTinyLsm } from "./tiny-levels.ts";
 
 const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-policies-"));
 afterAll(() => fs.rmSync(dir, { recursive: true }));
@@ -37,7 +37,7 @@ const createKey = (i: number) => bytes(String((i * 7) % 1000).padStart(4, "0"));
 async function fill(engine: Engine, memtables: number): Promise<void> {
   for (let i = 0; i < memtables * 62; i++)
     await expectSettled(engine.put(createKey(i), VALUE), `put ${i}`);
-  await settle();
+  await drainBackgroundWork();
 }
 
 function countKeys(engine: Engine): number {
@@ -51,7 +51,7 @@ describe("a custom compaction policy", () => {
       const tables = levels[0].map(({ id }) => id);
       return tables.length > 4 ? { tables, toLevel: 3 } : undefined;
     }`);
-    const engine = await openTiny(new MemoryFileSystem(), { settings: { compaction } });
+    const engine = await openTinyLsm(new MemoryFileSystem(), { settings: { compaction } });
     await fill(engine, 12);
     const { levels = [] } = engine.stats();
     expect(levels.flatMap(({ files }, level) => (files > 0 ? [level] : []))).toEqual([0, 3]);
@@ -74,12 +74,12 @@ describe("a custom compaction policy", () => {
       const tables = levels[0].map(({ id }) => id);
       return tables.length > 4 ? { tables, toLevel: 1 } : undefined;
     }`);
-    const engine = await openTiny(fileSystem, { settings: { compaction } });
+    const engine = await openTinyLsm(fileSystem, { settings: { compaction } });
     await fill(engine, 24);
     expect(engine.stats().recovery?.backgroundFailure).toBeUndefined();
     expect(countKeys(engine)).toBe(1000);
     await engine.close();
-    const reopened = await openTiny(fileSystem);
+    const reopened = await openTinyLsm(fileSystem);
     expect((await reopened.verify()).problems).toEqual([]);
     await reopened.close();
   });
@@ -103,7 +103,7 @@ describe("a custom compaction policy", () => {
     ["violates rule P3", "plan: ({levels: [[t]]}) => t && { tables: [t.id], toLevel: 0 }"],
   ])("with a bug is reported, and the store stays intact: %s", async (message, plan) => {
     const fileSystem = new MemoryFileSystem();
-    const engine = await openTiny(fileSystem, {
+    const engine = await openTinyLsm(fileSystem, {
       settings: { compaction: writePolicyModule(plan) },
     });
     await fill(engine, 8);
@@ -117,9 +117,9 @@ describe("a custom compaction policy", () => {
     await engine.compact();
     await fill(engine, 4);
     await engine.close();
-    const reopened = await openTiny(fileSystem);
+    const reopened = await openTinyLsm(fileSystem);
     expect(countKeys(reopened)).toBe(1000);
-    await settle();
+    await drainBackgroundWork();
     expect((await reopened.verify()).problems).toEqual([]);
     await reopened.close();
   });
@@ -141,7 +141,7 @@ describe("a custom compaction policy", () => {
       return run.call(this, job, onProgress);
     });
     let merges = 0;
-    const engine = await openTiny(new MemoryFileSystem(), {
+    const engine = await openTinyLsm(new MemoryFileSystem(), {
       settings: { compaction, tableBytes: 64 * 1024, levelBaseBytes: 64 * 1024 },
       onEvent: ({ kind, phase }) => {
         if (kind === "flush") merges = 0;
@@ -149,14 +149,14 @@ describe("a custom compaction policy", () => {
       },
     });
     await fill(engine, 6);
-    for (let i = 0; i < 100; i++) await settle();
+    for (let i = 0; i < 100; i++) await drainBackgroundWork();
     const before = merges;
     expect(before, "merges since the last flush").toBeGreaterThan(10);
-    await settle();
+    await drainBackgroundWork();
     expect(merges).toBe(before);
     expect(engine.stats().recovery?.backgroundFailure).toContain("violates rule P3");
     open();
-    await settle();
+    await drainBackgroundWork();
     expect(countKeys(engine)).toBe(372);
     await engine.close();
     spy.mockRestore();
@@ -166,24 +166,24 @@ describe("a custom compaction policy", () => {
     const compaction = writePolicyModule("plan: () => undefined");
     await lsmModule.prepare!({ compaction });
     fs.rmSync(compaction);
-    const engine = await openTiny(new MemoryFileSystem(), { settings: { compaction } });
+    const engine = await openTinyLsm(new MemoryFileSystem(), { settings: { compaction } });
     await engine.close();
   });
 
   it("that is missing fails a new store, but an existing one falls back to leveled", async () => {
     const fileSystem = new MemoryFileSystem();
     const compaction = writePolicyModule("plan: () => undefined");
-    const gone = `${compaction}.gone.mjs`;
-    const opened = (name: string) => openTiny(fileSystem, { settings: { compaction: name } });
-    await expect(opened(gone)).rejects.toMatchObject({
+    const missingFile = `${compaction}.gone.mjs`;
+    const opened = (name: string) => openTinyLsm(fileSystem, { settings: { compaction: name } });
+    await expect(opened(missingFile)).rejects.toMatchObject({
       code: "ENGINE_OPTION",
-      message: expect.stringContaining(`no such file: ${gone}`),
+      message: expect.stringContaining(`no such file: ${missingFile}`),
     });
     const engine = await opened(compaction);
     await fill(engine, 3);
     await engine.close();
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-    const reopened = await opened(gone);
+    const reopened = await opened(missingFile);
     expect(warn.mock.calls.join()).toContain("with leveled instead");
     warn.mockRestore();
     expect(countKeys(reopened)).toBe(186);
@@ -197,13 +197,13 @@ describe("a custom compaction policy", () => {
     ["cannot load compaction policy", "export const ="],
   ])("that is invalid is rejected at open: %s", async (message, code) => {
     const settings = { compaction: writeModule(code) };
-    const opened = openTiny(new MemoryFileSystem(), { settings });
+    const opened = openTinyLsm(new MemoryFileSystem(), { settings });
     await expect(opened).rejects.toThrow(message);
   });
 
   it("must not contradict `tiered`, and sizeRatio must fit spacePercentMax", async () => {
     const opened = (settings: object) =>
-      openTiny(new MemoryFileSystem(), { settings: { ...settings } });
+      openTinyLsm(new MemoryFileSystem(), { settings: { ...settings } });
     await expect(opened({ tiered: true, compaction: "leveled" })).rejects.toThrow("remove tiered");
     await expect(opened({ sizeRatio: 4, spacePercentMax: 130 })).rejects.toThrow(
       "requires spacePercentMax of at least 156",

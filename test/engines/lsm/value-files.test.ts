@@ -11,7 +11,7 @@ import { verifyFolder } from "../../../engines/verify/verify-folder.ts";
 import { MemoryFileSystem } from "../support/memory-filesystem.ts";
 import { bytes, createXorshift, readContents, text, thrownBy } from "../support/stores.ts";
 import { STORE_DIR } from "../support/tiny-store.ts";
-import { expectOnlyListed, openTiny, settle } from "./tiny-levels.ts";
+import { drainBackgroundWork, expectFilesMatchManifest, openTinyLsm } from "./tiny-levels.ts";
 
 const LARGE_BYTES = 1000;
 const KEYS = 300;
@@ -23,7 +23,7 @@ const value = (i: number, round = 0) =>
   `${i}.${round}:${"v".repeat(i % 3 === 0 ? 50 : LARGE_BYTES)}`;
 
 function open(fileSystem: MemoryFileSystem, settings = {}): Promise<Engine> {
-  return openTiny(fileSystem, { settings: { ...SETTINGS, ...settings } });
+  return openTinyLsm(fileSystem, { settings: { ...SETTINGS, ...settings } });
 }
 
 async function fill(engine: Engine, round = 0): Promise<Map<string, string>> {
@@ -109,7 +109,7 @@ describe("large values in lsm", () => {
     for (let step = 0; step < 6000; step++) {
       await engine.put(bytes(key(random(KEYS))), bytes(value(1, step)));
       if (step % 100 > 0) continue;
-      await settle();
+      await drainBackgroundWork();
       const sizes = listValueFiles(fileSystem).map((file) => fileSystem.readFileSync(file).length);
       highest = Math.max(
         highest,
@@ -121,9 +121,9 @@ describe("large values in lsm", () => {
     expect(engine.stats().deadBytes).toBeGreaterThan(0);
     for (let i = 0; i < KEYS; i++) await engine.delete(bytes(key(i)));
     await engine.compact();
-    await settle();
+    await drainBackgroundWork();
     expect(listValueFiles(fileSystem)).toEqual([]);
-    expectOnlyListed(fileSystem, "after deleting all keys");
+    expectFilesMatchManifest(fileSystem, "after deleting all keys");
     await engine.close();
   });
 
@@ -137,15 +137,15 @@ describe("large values in lsm", () => {
     const snapshot = engine.snapshot();
     const later = await fill(engine, 2);
     await engine.compact();
-    await settle();
+    await drainBackgroundWork();
     for (const file of pinned) expect(fileSystem.existsSync(file), file).toBe(true);
     expect(await readRemainingValues(cursor)).toEqual([...old.values()]);
     await cursor.close();
     expect(await readRemainingValues(engine.scan({ snapshot }))).toEqual([...old.values()]);
     snapshot.close();
     await engine.compact();
-    await settle();
-    expectOnlyListed(fileSystem, "after closing both");
+    await drainBackgroundWork();
+    expectFilesMatchManifest(fileSystem, "after closing both");
     for (const file of pinned) expect(fileSystem.existsSync(file), file).toBe(false);
     expect(await readContents(engine)).toEqual(later);
     await engine.close();
@@ -272,7 +272,7 @@ describe("corruption in an lsm value file", () => {
     // Turn most of the file into garbage, except its first value.
     for (let i = 2; i < KEYS; i++) await engine.delete(bytes(key(i)));
     await thrownBy(() => engine.compact());
-    await settle();
+    await drainBackgroundWork();
     expect(await thrownBy(() => engine.compact())).toMatchObject({ file });
     expect(fileSystem.existsSync(file)).toBe(true);
     expect(text(await engine.get(bytes(key(0))))).toBe(expected.get(key(0)));

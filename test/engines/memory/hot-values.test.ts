@@ -62,8 +62,8 @@ describe("hot values", () => {
       if (step % 50 !== 0) continue;
       const contents = model.contents();
       expect(hot.count, what).toBe(contents.size);
-      for (const [held, value] of contents)
-        expect(peek(hot, Buffer.from(held)), what).toEqual(value);
+      for (const [cachedKey, value] of contents)
+        expect(peek(hot, Buffer.from(cachedKey)), what).toEqual(value);
     }
     expect(hot.evictions).toBe(model.evictions);
     expect(hot.evictions).toBeGreaterThan(300);

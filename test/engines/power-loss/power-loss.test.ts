@@ -26,7 +26,7 @@ import type { CheckerTask } from "./checker.ts";
 import type { WriterTask } from "./writer.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-const LOSSES = isNightly ? 200 : 8;
+const POWER_LOSSES_PER_CASE = isNightly ? 200 : 8;
 const TRACE_BYTES_MAX = 1024 * 1024 * 1024;
 
 interface Case {
@@ -127,7 +127,7 @@ function dropUnsyncedManifestWrites(events: readonly DiskEvent[]): DiskEvent[] {
   });
 }
 
-interface Loss {
+interface PowerLoss {
   readonly store: CrashedStore;
   /** The contents of the surviving files, by path. */
   readonly files: ReadonlyMap<string, Uint8Array>;
@@ -137,7 +137,7 @@ interface Loss {
  * Picks power losses: half right after data became durable, half anywhere after the first such
  * point.
  */
-function drawLosses(dir: string, events: readonly DiskEvent[], testCase: Case): Loss[] {
+function drawPowerLosses(dir: string, events: readonly DiskEvent[], testCase: Case): PowerLoss[] {
   // The writer appends an operation's number to the file DURABLE once the operation is durable.
   const durablePoints = events.flatMap((event, i) =>
     event.kind === "write" && event.file === "DURABLE"
@@ -145,7 +145,7 @@ function drawLosses(dir: string, events: readonly DiskEvent[], testCase: Case): 
       : [],
   );
   const first = durablePoints[0]!.end;
-  return Array.from({ length: LOSSES }, (_, seed) => {
+  return Array.from({ length: POWER_LOSSES_PER_CASE }, (_, seed) => {
     const random = new Random(seed);
     const anywhere = first + random.nextBelow(events.length - first + 1);
     const end =
@@ -171,7 +171,7 @@ function drawLosses(dir: string, events: readonly DiskEvent[], testCase: Case): 
   });
 }
 
-async function checkInMemory(module: EngineModule, losses: readonly Loss[]): Promise<string> {
+async function checkInMemory(module: EngineModule, losses: readonly PowerLoss[]): Promise<string> {
   let report = "";
   for (const { store, files } of losses) {
     report +=
@@ -180,7 +180,7 @@ async function checkInMemory(module: EngineModule, losses: readonly Loss[]): Pro
   return report;
 }
 
-function checkOnDisk(engine: string, losses: readonly Loss[]): string {
+function checkOnDisk(engine: string, losses: readonly PowerLoss[]): string {
   for (const [file, bytes] of losses.flatMap(({ files }) => [...files])) {
     fs.mkdirSync(path.dirname(file), { recursive: true });
     fs.writeFileSync(file, bytes);
@@ -209,7 +209,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))("a power loss, simulated f
       if (events === undefined) return;
       const module = await loadEngine(testCase.engine);
       await inTempDir(async (dir) => {
-        const losses = drawLosses(dir, events, testCase);
+        const losses = drawPowerLosses(dir, events, testCase);
         const report = isOwnEngine(module)
           ? await checkInMemory(module, losses)
           : checkOnDisk(testCase.engine, losses);

@@ -12,12 +12,12 @@ const open = (fd: number, name: string, flags = "O_RDWR|O_CREAT") =>
   `7 openat(AT_FDCWD<${hex("/")}>, ${quoted(name)}, ${flags}, 0644) = ${file(fd, name)}`;
 const read = (...lines: string[]) => readTrace(Buffer.from(lines.join("\n")), "/data");
 
-const PARTS = `[{iov_base="${hex("t")}", iov_len=1}, {iov_base="${hex("wo")}", iov_len=2}]`;
+const IOVECS = `[{iov_base="${hex("t")}", iov_len=1}, {iov_base="${hex("wo")}", iov_len=2}]`;
 const WRITES = [
   open(3, "a"),
   `7 write(${file(3, "a")}, "${hex("one")}", 3) = 3`,
   `8 fdatasync(${file(3, "a")} <unfinished ...>`,
-  `7 writev(${file(3, "a")}, ${PARTS}, 2) = 3`,
+  `7 writev(${file(3, "a")}, ${IOVECS}, 2) = 3`,
   "8 <... fdatasync resumed>)               = 0",
   `7 pwrite64(${file(3, "a")}, "${hex("x")}", 1, 9) = 1`,
   `7 unlink(${quoted("none")}) = -1 ENOENT (No such file or directory)`,
@@ -102,7 +102,7 @@ test("fuzzing: any input yields valid events or is rejected", () => {
     `7 lseek(${file(4, "log")}, 7, SEEK_SET) = 7`,
     `7 ftruncate(${file(4, "log")}, 4096) = 0`,
     `7 truncate(${quoted("log")}, 12) = 0`,
-    `7 pwritev2(${file(4, "log")}, ${PARTS}, 2, 4, 0) = 3`,
+    `7 pwritev2(${file(4, "log")}, ${IOVECS}, 2, 4, 0) = 3`,
     punch("FALLOC_FL_KEEP_SIZE"),
     map("lock.mdb"),
     `7 renameat(AT_FDCWD<${hex("/")}>, ${quoted("a")}, 5<${hex("/data")}>, ${quoted("b")}) = 0`,

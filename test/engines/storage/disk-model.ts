@@ -85,10 +85,13 @@ export class DiskModel {
    * Returns why a power loss cannot have left these files, or undefined if it can. With
    * `losesAllUnsynced`, all unsynced changes must have been lost.
    */
-  checkSurvivors(survivors: ReadonlyMap<string, Uint8Array>, isHarsh: boolean): string | undefined {
+  checkSurvivors(
+    survivors: ReadonlyMap<string, Uint8Array>,
+    losesAllUnsynced: boolean,
+  ): string | undefined {
     const problems: string[] = [];
-    for (const names of isHarsh ? [this.#durable] : this.#possibleNames()) {
-      const problem = this.#checkAgainstNames(names, survivors, isHarsh);
+    for (const names of losesAllUnsynced ? [this.#durable] : this.#possibleNames()) {
+      const problem = this.#checkAgainstNames(names, survivors, losesAllUnsynced);
       if (problem === undefined) return undefined;
       problems.push(problem);
     }
@@ -134,14 +137,16 @@ export class DiskModel {
   #checkAgainstNames(
     names: Names,
     survivors: ReadonlyMap<string, Uint8Array>,
-    isHarsh: boolean,
+    losesAllUnsynced: boolean,
   ): string | undefined {
     const expected = [...names.keys()].sort().join(" ");
     const found = [...survivors.keys()].sort().join(" ");
     if (expected !== found) return `the file names are ${found}, expected ${expected}`;
     for (const [name, file] of names) {
       const bytes = survivors.get(name)!;
-      const isRight = isHarsh ? isEqual(bytes, file.syncStates[0]!) : this.#isPossible(file, bytes);
+      const isRight = losesAllUnsynced
+        ? isEqual(bytes, file.syncStates[0]!)
+        : this.#isPossible(file, bytes);
       if (!isRight) return `${name} has impossible contents (${bytes.length} bytes)`;
     }
     return undefined;

@@ -116,11 +116,11 @@ class DiskAndModel {
     this.#fileSystem = this.#mount();
   }
 
-  #losePower(seed: number, isHarsh: boolean): void {
-    this.#disk.losePower(isHarsh ? undefined : new Random(seed));
+  #losePower(seed: number, losesAllUnsynced: boolean): void {
+    this.#disk.losePower(losesAllUnsynced ? undefined : new Random(seed));
     this.#fileSystem = this.#mount();
     const survivors = this.#files();
-    const problem = this.#model.checkSurvivors(survivors, isHarsh);
+    const problem = this.#model.checkSurvivors(survivors, losesAllUnsynced);
     if (problem !== undefined) throw new Error(problem);
     this.#model.adopt(survivors);
   }

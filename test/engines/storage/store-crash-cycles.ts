@@ -56,7 +56,7 @@ export class StoreCrashCycles {
   #worstCrash: CrashKind = "kill";
   /** The completion callbacks of pending syncs and reads. */
   #pendingIo: (() => void)[] = [];
-  #isOver = false;
+  #isCycleOver = false;
   /** Whether syncs were made to fail in this cycle. */
   #isFailing = false;
   readonly tally: CrashCycleCounts = { cycles: 0, crashes: 0, losses: 0, corruptions: 0 };
@@ -72,7 +72,7 @@ export class StoreCrashCycles {
     const engine = await this.#openAndCheck();
     if (engine !== undefined) {
       await this.#write(engine);
-      if (!this.#isOver && this.#random.nextBelow(4) === 0) await this.#close(engine);
+      if (!this.#isCycleOver && this.#random.nextBelow(4) === 0) await this.#close(engine);
     }
     this.#crash();
   }
@@ -97,12 +97,12 @@ export class StoreCrashCycles {
       expect(problems, this.#options.what).toEqual([]);
     } catch (error) {
       if (!this.#disk.hasCrashed) this.#expectAllowedCorruption(error);
-      this.#isOver = true;
+      this.#isCycleOver = true;
       return undefined;
     }
     // End some cycles here, so that a freshly recovered store is recovered again.
-    if (this.#random.nextBelow(4) === 0) this.#isOver = true;
-    else if (!this.#isOver && this.#random.nextBelow(2) === 0) this.#planCrash();
+    if (this.#random.nextBelow(4) === 0) this.#isCycleOver = true;
+    else if (!this.#isCycleOver && this.#random.nextBelow(2) === 0) this.#planCrash();
     return engine;
   }
 
@@ -112,7 +112,7 @@ export class StoreCrashCycles {
 
   #mount(): FileSystem {
     this.#pendingIo = [];
-    this.#isOver = false;
+    this.#isCycleOver = false;
     const pendingIo = this.#pendingIo;
     const fileSystem = this.#disk.mount({ settle: (_kind, _bytes, done) => pendingIo.push(done) });
     return this.#options.sabotage?.(fileSystem, this.#disk) ?? fileSystem;
@@ -126,13 +126,13 @@ export class StoreCrashCycles {
 
   async #write(engine: Engine): Promise<void> {
     const bursts = this.#random.nextBelow(30);
-    for (let burst = 0; burst < bursts && !this.#isOver; burst++) {
+    for (let burst = 0; burst < bursts && !this.#isCycleOver; burst++) {
       const count = 1 + this.#random.nextBelow(WRITES_MAX / 10);
-      for (let i = 0; i < count && !this.#isOver; i++) this.#writeOne(engine);
+      for (let i = 0; i < count && !this.#isCycleOver; i++) this.#writeOne(engine);
       // Wait a random number of ticks, so that some writes and syncs complete and others stay
       // pending.
       for (let ticks = this.#random.nextBelow(40); ticks > 0; ticks--) await this.#tick();
-      if (this.#isOver || this.#disk.hasCrashed) break;
+      if (this.#isCycleOver || this.#disk.hasCrashed) break;
       if (this.#random.nextBelow(12) === 0) await this.#flush(engine);
       else if (this.#random.nextBelow(25) === 0) {
         await this.#attempt(engine.compact(), "compact");
@@ -196,7 +196,7 @@ export class StoreCrashCycles {
     const index = this.#states.length - 1;
     // Closing guarantees nothing about writes that failed in the meantime.
     const isClosed = await this.#attempt(engine.close(), "close");
-    if (isClosed && !this.#isOver && !this.#disk.hasCrashed) this.#acknowledge(index);
+    if (isClosed && !this.#isCycleOver && !this.#disk.hasCrashed) this.#acknowledge(index);
   }
 
   /**
@@ -217,7 +217,7 @@ export class StoreCrashCycles {
    * unknown.
    */
   readonly #stop = (error: unknown): void => {
-    this.#isOver = true;
+    this.#isCycleOver = true;
     const isExpected = error instanceof EngineError || this.#disk.hasCrashed;
     if (!isExpected) throw new Error(`${this.#options.what}: ${error}`, { cause: error });
   };

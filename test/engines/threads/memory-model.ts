@@ -187,8 +187,8 @@ function load(view: View, index: number, access: Access, expected?: number): num
   if (count > LOADS_PER_ATTEMPT[access]) {
     const { word, access: storedBy } = visible[0]!;
     // An odd seqlock version means that the writer is still in the middle of its update.
-    const stays = access === "plain" || (storedBy === "rmw" && (word & 1) === 1);
-    visible = [stays ? visible[0]! : visible.at(-1)!];
+    const seesOldestStore = access === "plain" || (storedBy === "rmw" && (word & 1) === 1);
+    visible = [seesOldestStore ? visible[0]! : visible.at(-1)!];
   }
   const seen = choose(visible);
   run.latestTime = Math.max(run.latestTime, seen.time);

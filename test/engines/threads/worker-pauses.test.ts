@@ -8,7 +8,7 @@ import { type JobReport, type JobRequest, Pace } from "../../../engines/lsm/job.
 import { LogImage } from "../../../engines/lsm/memtable.ts";
 import { LOG_HEADER_BYTES } from "../../../engines/storage/log-file.ts";
 import { yieldToEventLoop } from "../../../engines/storage/machine.ts";
-import { encodeUnsealed, RecordKind } from "../../../engines/storage/record.ts";
+import { encodeWithoutChecksum, RecordKind } from "../../../engines/storage/record.ts";
 import { bytes, inTempDir } from "../support/stores.ts";
 
 const VALUE = new Uint8Array(1000);
@@ -20,9 +20,9 @@ const VALUE = new Uint8Array(1000);
 async function detectPause(dir: string, paceOfJob: Pace): Promise<boolean> {
   const image = LogImage.allocate(2 ** 24);
   let endOffset = LOG_HEADER_BYTES;
-  // `encodeUnsealed` encodes a log record without its checksum.
+  // `encodeWithoutChecksum` encodes a log record without its checksum.
   for (let i = 1; i < 16_000; i++) {
-    endOffset += encodeUnsealed(
+    endOffset += encodeWithoutChecksum(
       image.buffer,
       endOffset,
       RecordKind.put,

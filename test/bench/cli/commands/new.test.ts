@@ -18,7 +18,7 @@ import { newDir } from "../new-dir.ts";
 import { cli } from "../run-cli.ts";
 
 const MAIN = path.join(import.meta.dirname, "../../../../bench/cli/main.ts");
-const EMPTY = { version: "1.2.3", bytes: Buffer.alloc(0) };
+const EMPTY_TARBALL = { version: "1.2.3", bytes: Buffer.alloc(0) };
 
 let tempDir: string;
 let tarball: string;
@@ -87,7 +87,7 @@ describe("new engine", () => {
     ["ringbench", "my-ringbench"],
     ["___", "mine"],
   ])("derives the engine name from the folder: %s becomes %s", (dir, name) => {
-    const starter = createEngineStarter(dir, "module", EMPTY);
+    const starter = createEngineStarter(dir, "module", EMPTY_TARBALL);
     expect(readStarterFile(starter, "src/engine.ts")).toContain(`name: "${name}", version`);
     expect(JSON.parse(readStarterFile(starter, "package.json")).name).toBe(name);
   });
@@ -97,7 +97,7 @@ describe("new engine", () => {
     ["commonjs", "./dist/engine.js"],
   ] as const)("a project of type %s runs %s in its scripts", (type, engine) => {
     const manifest = JSON.parse(
-      readStarterFile(createEngineStarter("mine", type, EMPTY), "package.json"),
+      readStarterFile(createEngineStarter("mine", type, EMPTY_TARBALL), "package.json"),
     );
     expect(manifest.type).toBe(type);
     expect(manifest.scripts.test).toContain(`conform ${engine} `);
@@ -107,7 +107,7 @@ describe("new engine", () => {
 
 describe("new gate", () => {
   const createGate = (dir: string, flags: Partial<GateStarterFlags> = {}) =>
-    createGateStarter(dir, { type: undefined, ...flags }, EMPTY);
+    createGateStarter(dir, { type: undefined, ...flags }, EMPTY_TARBALL);
 
   test("adds files that git tracks despite .gitignore, and changes no existing file", async () => {
     const existingFiles = {

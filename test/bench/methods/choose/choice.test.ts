@@ -72,13 +72,13 @@ function createRecord(
   return { ...record, supports: { ...supports, persistent } };
 }
 
-const SUBJECT = { workload: "mix" };
+const CHOICE_OPTIONS = { workload: "mix" };
 const SLOW = createRecord("slow", [100, 101, 100, 101]);
 
 test("recommends the fastest engine, and states its lead", () => {
   const { answer, pairs } = buildChoice(
     [SLOW, createRecord("fast", [200, 201, 201, 200])],
-    SUBJECT,
+    CHOICE_OPTIONS,
   );
   const text = expect.stringMatching(
     "^Recommended: fast \\(200 operations/s\\)\\. " +
@@ -90,7 +90,7 @@ test("recommends the fastest engine, and states its lead", () => {
 
 test("a single engine is not recommended, since nothing was compared", () => {
   const text = "slow reached 100 operations/s. No other engine was measured.";
-  expect(buildChoice([SLOW], SUBJECT).answer).toEqual({ engines: ["slow"], text });
+  expect(buildChoice([SLOW], CHOICE_OPTIONS).answer).toEqual({ engines: ["slow"], text });
 });
 
 test("if another engine may be as fast, the leader is named but not recommended", () => {
@@ -98,13 +98,13 @@ test("if another engine may be as fast, the leader is named but not recommended"
   const wild = createRecord("wild", [290, 150, 280, 140]);
   const { answer, undecided } = buildChoice(
     [shaky, wild, createRecord("last", [1, 1, 1, 1])],
-    SUBJECT,
+    CHOICE_OPTIONS,
   );
   expect(undecided).toEqual([["shaky", "wild"]]);
   expect(answer.text).toMatch(/^wild led with 203 operations\/s, but shaky may be as fast: /);
   const requirements = parseRequirements("operations < 600") as readonly Requirement[];
   const all = [shaky, wild, createRecord("over", [900, 900, 900, 900])];
-  expect(buildChoice(all, { ...SUBJECT, requirements }).answer.text).toMatch(
+  expect(buildChoice(all, { ...CHOICE_OPTIONS, requirements }).answer.text).toMatch(
     new RegExp(
       "^wild led among the engines that meet the limits, with 203 operations/s, " +
         "but shaky may be as fast: ",
@@ -115,14 +115,14 @@ test("if another engine may be as fast, the leader is named but not recommended"
 
 test("an engine at another durability is labelled with it, and gets no ratio", () => {
   const safe = createRecord("safe", [50, 51, 50, 51], { durability: "group" });
-  const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], SUBJECT);
+  const choice = buildChoice([SLOW, safe, createRecord("last", [10, 10, 10, 10])], CHOICE_OPTIONS);
   expect(choice.answer.text).toContain("slow was 10.0 times as fast as last (");
   const text = formatChoice(choice);
   expect(text).toMatch(/^safe \(group\) +50\.5 /m);
   expect(text).toMatch(/^safe \(group\): slower than slow; runs at durability group/m);
   const ahead = buildChoice(
     [SLOW, createRecord("safe", [200, 201, 200, 201], { durability: "group" })],
-    SUBJECT,
+    CHOICE_OPTIONS,
   );
   expect(ahead.answer).toEqual({
     engines: ["safe"],
@@ -133,7 +133,7 @@ test("an engine at another durability is labelled with it, and gets no ratio", (
 
 test("a significant lead wins, even if its interval extends below the 5 % margin", () => {
   const ahead = createRecord("ahead", [107, 109, 108, 107]);
-  const choice = buildChoice([SLOW, ahead], SUBJECT);
+  const choice = buildChoice([SLOW, ahead], CHOICE_OPTIONS);
   expect(choice.pairs[0]!.ciPercent[0]).toBeLessThan(5);
   expect(choice.answer.text).toMatch(/^Recommended: ahead \(108 operations\/s\)\. /);
   // A choice stored by an older version of the statistical method describes such a lead as
@@ -143,7 +143,7 @@ test("a significant lead wins, even if its interval extends below the 5 % margin
 
 test("an inconclusive pair has its ratio, and the trials and seconds needed to decide", () => {
   const near = createRecord("near", [104, 118, 106, 120]);
-  const choice = buildChoice([SLOW, near], { ...SUBJECT, roundSeconds: 7 });
+  const choice = buildChoice([SLOW, near], { ...CHOICE_OPTIONS, roundSeconds: 7 });
   expect(choiceSchema.parse(choice)).toMatchObject({
     method: METHOD_VERSION,
     undecided: [["slow", "near"]],
@@ -155,20 +155,20 @@ test("an inconclusive pair has its ratio, and the trials and seconds needed to d
   expect(formatChoice(choice)).toMatch(
     /^slow: inconclusive against near, which was 1\.11 times as fast \(0\.9\d to 1\.3\d\)$/m,
   );
-  expect(buildChoice([SLOW, near], SUBJECT).answer.text).toMatch(/would decide\.$/);
+  expect(buildChoice([SLOW, near], CHOICE_OPTIONS).answer.text).toMatch(/would decide\.$/);
 });
 
 test("pending compactions count against an engine if the traffic writes", () => {
   const lazy = createRecord("lazy", [150, 150, 151, 150], { settleNs: 1e9 });
-  expect(buildChoice([SLOW, lazy], SUBJECT).answer.engines).toEqual(["slow"]);
-  const [, row] = buildChoice([SLOW, lazy], SUBJECT).rows;
+  expect(buildChoice([SLOW, lazy], CHOICE_OPTIONS).answer.engines).toEqual(["slow"]);
+  const [, row] = buildChoice([SLOW, lazy], CHOICE_OPTIONS).rows;
   expect(row).toMatchObject({ engine: "lazy", opsPerSecBusy: expect.closeTo(150, 0) });
 });
 
 test("an engine's pending compaction is shown next to its metrics", () => {
   const choice = buildChoice(
     [SLOW, createRecord("behind", [50, 51, 50, 51], { leftBytes: 2 ** 30 })],
-    SUBJECT,
+    CHOICE_OPTIONS,
   );
   expect(choice.rows.map((row) => row.compactionLeftBytes)).toEqual([undefined, 2 ** 30]);
   expect(formatChoice(choice)).toMatch(/^behind: .*1\.00 GiB of compaction pending$/m);
@@ -183,7 +183,7 @@ test("an engine that fails, loses records or persists nothing is not recommended
     createRecord("stuck", [900, 0, 901, 900]),
     createRecord("null", quick, { persistent: false }),
   ];
-  const { answer, rows, harness } = buildChoice(records, SUBJECT);
+  const { answer, rows, harness } = buildChoice(records, CHOICE_OPTIONS);
   expect(answer.engines).toEqual(["slow"]);
   expect(rows.map(({ engine, failure }) => [engine, failure])).toEqual([
     ["slow", undefined],
@@ -200,19 +200,19 @@ test("the recommended engine meets the user's limits", () => {
   const requirements = parseRequirements(
     "reopen < 1 s, operations < 150",
   ) as readonly Requirement[];
-  const { answer, rows } = buildChoice([SLOW, fast], { ...SUBJECT, requirements });
+  const { answer, rows } = buildChoice([SLOW, fast], { ...CHOICE_OPTIONS, requirements });
   expect(answer).toEqual({
     engines: ["slow"],
     text: "Recommended: slow (100 operations/s). slow meets reopen < 1 s and operations < 150.",
   });
   const twins = [SLOW, { ...SLOW, engine: { ...SLOW.engine, name: "twin" } }];
-  const both = buildChoice(twins, { ...SUBJECT, requirements }).answer.text;
+  const both = buildChoice(twins, { ...CHOICE_OPTIONS, requirements }).answer.text;
   expect(both).toContain("slow and twin meet reopen < 1 s and operations < 150.");
-  expect(buildChoice([fast], { ...SUBJECT, requirements }).answer.text).toBe(
+  expect(buildChoice([fast], { ...CHOICE_OPTIONS, requirements }).answer.text).toBe(
     "No engine meets reopen < 1 s and operations < 150.",
   );
   const failed = [{ ...fast, failure: "out of space" }];
-  expect(buildChoice(failed, { ...SUBJECT, requirements }).answer.text).toBe(
+  expect(buildChoice(failed, { ...CHOICE_OPTIONS, requirements }).answer.text).toBe(
     "No engine could be measured.",
   );
   expect(rows[0]).toMatchObject({ engine: "fast", misses: ["operations < 150"] });
@@ -221,7 +221,7 @@ test("the recommended engine meets the user's limits", () => {
 test("an engine that may or may not meet a limit is neither recommended nor rejected", () => {
   const requirements = parseRequirements("operations > 150") as readonly Requirement[];
   const shaky = createRecord("shaky", [130, 230, 120, 240]);
-  const open = buildChoice([SLOW, shaky], { ...SUBJECT, requirements });
+  const open = buildChoice([SLOW, shaky], { ...CHOICE_OPTIONS, requirements });
   expect(open.answer).toEqual({
     engines: [],
     text: expect.stringMatching(
@@ -238,7 +238,7 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
   expect(formatChoice(open)).toMatch(/^shaky: may or may not meet operations > 150: measured \d/m);
 
   const sure = buildChoice([createRecord("sure", [160, 161, 160, 161]), shaky], {
-    ...SUBJECT,
+    ...CHOICE_OPTIONS,
     requirements,
   });
   expect(sure.answer.engines).toEqual(["sure"]);
@@ -249,7 +249,7 @@ test("an engine that may or may not meet a limit is neither recommended nor reje
 
 test("a limit on an unmeasured metric does not call for a longer run", () => {
   const requirements = parseRequirements("write p99 < 1 ms") as readonly Requirement[];
-  const choice = buildChoice([SLOW], { ...SUBJECT, requirements });
+  const choice = buildChoice([SLOW], { ...CHOICE_OPTIONS, requirements });
   expect(choice.answer.text).toMatch(
     /^Inconclusive: slow may .*: this traffic does not produce the metric/,
   );
@@ -262,13 +262,13 @@ test("metrics that still rise within each trial are named, and need more time", 
   const rising = createRecord("rising", [200, 201, 201, 200], {
     intervalOperations: level.map((count, i) => (i < 6 ? count : 2 * count)),
   });
-  const { rows } = buildChoice([steady, rising, SLOW], SUBJECT);
+  const { rows } = buildChoice([steady, rising, SLOW], CHOICE_OPTIONS);
   expect(rows.map(({ engine, steady, unsteady }) => [engine, steady, unsteady])).toEqual([
     ["rising", false, ["rate"]],
     ["steady", true, undefined],
     ["slow", undefined, undefined],
   ]);
-  expect(isConclusive(buildChoice([steady, rising], SUBJECT))).toBe(false);
+  expect(isConclusive(buildChoice([steady, rising], CHOICE_OPTIONS))).toBe(false);
   const twice = createRecord("twice", [200, 201, 201, 200], { intervalOperations: level });
-  expect(isConclusive(buildChoice([steady, twice], SUBJECT))).toBe(true);
+  expect(isConclusive(buildChoice([steady, twice], CHOICE_OPTIONS))).toBe(true);
 });

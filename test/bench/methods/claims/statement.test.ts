@@ -6,19 +6,19 @@ import { parseRequirements } from "../../../../bench/methods/choose/requirements
 import { parseStatement } from "../../../../bench/methods/claims/statement.ts";
 import { parseMetricRequest } from "../../../../bench/methods/gate/run-set.ts";
 
-const NS = 1e6;
+const NS_PER_MS = 1e6;
 
 test.each([
   ["p99", { tokens: ["p99"] }],
   ["p99 readrandom", { tokens: ["p99", "readrandom"] }],
-  ["p99 < 5 ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS } }],
-  ["p99<5ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS } }],
-  ["p99.9 < 1 s", { tokens: ["p999"], limit: { side: "below", value: 1000 * NS } }],
+  ["p99 < 5 ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS } }],
+  ["p99<5ms", { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS } }],
+  ["p99.9 < 1 s", { tokens: ["p999"], limit: { side: "below", value: 1000 * NS_PER_MS } }],
   ["opsPerSec > 50_000", { tokens: ["opsPerSec"], limit: { side: "above", value: 50_000 } }],
   ["readrandom opsPerSec within 3 %", { tokens: ["readrandom", "opsPerSec"], minChange: 0.03 }],
   [
     "p99 < 5 ms within 10 %",
-    { tokens: ["p99"], limit: { side: "below", value: 5 * NS }, minChange: 0.1 },
+    { tokens: ["p99"], limit: { side: "below", value: 5 * NS_PER_MS }, minChange: 0.1 },
   ],
 ])("a gate parses %s", (text, expected) => {
   expect(parseMetricRequest(text)).toEqual({ text, ...expected });

@@ -22,7 +22,7 @@ interface Action {
 }
 
 const ROOT = process.cwd();
-const ZEROS = "0".repeat(40);
+const NULL_COMMIT_ID = "0".repeat(40);
 const action = parse(fs.readFileSync("action.yml", "utf8")) as Action;
 let tempDir = "";
 let repository = "";
@@ -166,7 +166,7 @@ test("gates the commit that adds an engine, and later changes to that engine", (
   git("update-ref", "refs/remotes/origin/main", added);
   commit("a change", { "src/mine.ts": `${PROJECT["src/mine.ts"]}\n// Better.\n` });
   const limit = { ...inputs, metrics: "opsPerSec > 1" };
-  const push = runAction({ EVENT_NAME: "push", payload: { before: ZEROS } }, limit);
+  const push = runAction({ EVENT_NAME: "push", payload: { before: NULL_COMMIT_ID } }, limit);
   expect(push, "the first push of a branch").toMatchObject({
     status: 0,
     verdict: "verdict=unchanged",

@@ -12,7 +12,7 @@ import { systemClock } from "../../../../engines/storage/machine.ts";
 // Tests the Cassandra nodes that ringbench starts locally. A store's `claim()` creates its key
 // space and marks it as owned by ringbench. `recover()` brings the killed nodes back.
 
-const WORLD = { clock: systemClock, timer: systemTimer };
+const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 
 let parent = "";
@@ -32,7 +32,7 @@ const start = (
   options: Partial<Parameters<typeof startLocalCassandra>[1]> = {},
 ): Promise<LocalServers> => {
   const shape = { nodes: 3, durability: "group", ...options } as const;
-  return startLocalCassandra(path.join(parent, "data"), shape, WORLD);
+  return startLocalCassandra(path.join(parent, "data"), shape, SYSTEM_TIME);
 };
 
 describe("without a Cassandra installation", () => {

@@ -30,9 +30,9 @@ afterEach(async () => {
 });
 
 async function start(options: LocalOptions): Promise<LocalServers> {
-  const world = { clock: systemClock, timer: systemTimer };
+  const systemTime = { clock: systemClock, timer: systemTimer };
   const dir = path.join(parent, "data");
-  const servers = await startLocalEtcd(dir, { members: 3, ...options }, world);
+  const servers = await startLocalEtcd(dir, { members: 3, ...options }, systemTime);
   cleanups.push(() => servers.close());
   return servers;
 }

@@ -34,9 +34,9 @@ afterEach(async () => {
 });
 
 async function start(replicas: number, options: LocalOptions = {}): Promise<LocalServers> {
-  const world = { clock: systemClock, timer: systemTimer };
+  const systemTime = { clock: systemClock, timer: systemTimer };
   const shape = { replicas, durability: "group", ...options } as const;
-  const servers = await startLocalPostgres(path.join(parent, "data"), shape, world);
+  const servers = await startLocalPostgres(path.join(parent, "data"), shape, systemTime);
   cleanups.push(() => servers.close());
   return servers;
 }

@@ -18,7 +18,7 @@ import { watchListener } from "../../../support/free-port.ts";
 // which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
 // `keeps` preserves the data after closing.
 
-const WORLD = { clock: systemClock, timer: systemTimer };
+const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 /** Enough keys for every primary to own some. */
 const KEYS = Array.from({ length: 50 }, (_, i) => Buffer.from(`user${i}`));
 const WAIT_OPTIONS = { timeout: 600_000, interval: 20 };
@@ -42,7 +42,7 @@ async function start(shape: {
   keeps?: boolean;
   canCut?: boolean;
 }): Promise<LocalServers> {
-  const servers = await startLocalRedisCluster(dir, { nodes: 3, ...shape }, WORLD);
+  const servers = await startLocalRedisCluster(dir, { nodes: 3, ...shape }, SYSTEM_TIME);
   cleanups.push(() => servers.close());
   return servers;
 }
@@ -148,7 +148,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(await getAll(await connect(second.address))).toEqual([7]);
       await second.close();
       // A primary with two replicas would use the same server names.
-      await expect(startLocalRedis(dir, { replicas: 2 }, WORLD)).rejects.toMatchObject({
+      await expect(startLocalRedis(dir, { replicas: 2 }, SYSTEM_TIME)).rejects.toMatchObject({
         code: "STORE_FOREIGN",
         message: expect.stringMatching(
           /redis-3, a cluster of 3 primaries\); start the same servers, or/,
@@ -165,7 +165,7 @@ test.each([
   ],
   [{ nodes: 4, replicas: 2 }, /^a local redis cluster supports at most 10 servers, got 12$/],
 ])("a cluster of %j is rejected, with the reason", async (shape, reason) => {
-  const started = LOCAL_KINDS.redis.start(dir, { ...shape, durability: "os" }, WORLD);
+  const started = LOCAL_KINDS.redis.start(dir, { ...shape, durability: "os" }, SYSTEM_TIME);
   await expect(started).rejects.toMatchObject({
     code: "STORE_UNSUPPORTED",
     message: expect.stringMatching(reason),

@@ -17,7 +17,7 @@ import { isPortOpen, watchListener } from "../../../support/free-port.ts";
 // which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
 // `keeps` preserves the data after closing.
 
-const WORLD = { clock: systemClock, timer: systemTimer };
+const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);
 const SOURCES = new URL("../../../../", import.meta.url).href;
 
@@ -36,7 +36,7 @@ afterEach(async () => {
 });
 
 async function start(options: Parameters<typeof startLocalRedis>[1]): Promise<LocalServers> {
-  const servers = await startLocalRedis(dir, options, WORLD);
+  const servers = await startLocalRedis(dir, options, SYSTEM_TIME);
   cleanups.push(() => servers.close());
   return servers;
 }

@@ -43,9 +43,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     let replicas: number[] = [];
 
     beforeAll(async () => {
-      const world = { clock: systemClock, timer: systemTimer };
+      const systemTime = { clock: systemClock, timer: systemTimer };
       const shape = { nodes: 3, replicas: 1 };
-      servers = await startLocalRedisCluster(path.join(dir, "data"), shape, world);
+      servers = await startLocalRedisCluster(path.join(dir, "data"), shape, systemTime);
       port = Number(new URL(servers.address).port);
       const nodes = String(await sendCommand(port, "CLUSTER", "NODES"));
       const findPorts = (role: string) => {

@@ -180,7 +180,7 @@ describe("the checker of LOCAL levels", () => {
   function runChecker(
     primaries: string[],
     dcs: string[],
-    where: Partial<SessionResponse>,
+    overrides: Partial<SessionResponse>,
   ): string | undefined {
     const response: SessionResponse = {
       operation: { session: 0, atMs: 0, f: "get", key: "k" },
@@ -190,7 +190,7 @@ describe("the checker of LOCAL levels", () => {
       attempts: 1,
       requestSettings: shape.requestSettings,
       answeredBy: { primaries, fallbacks: [], dcs },
-      ...where,
+      ...overrides,
     };
     const [violation] = checkResponseMetadata(
       { answers: [response], history: [], rings: [ring] },
@@ -290,9 +290,9 @@ describe("the last-write-wins checker", () => {
     const countLostWrites = (
       history: HistoryEvent[],
       areTombstonesPurged: boolean,
-      end = absent,
+      finalState = absent,
     ): number => {
-      const final = new Map([["k", [end]]]);
+      const final = new Map([["k", [finalState]]]);
       const claims = { areReadsRegular: false, areTombstonesPurged };
       return checkLastWriteWins({ history, final }, claims)[0]!.violations.length;
     };

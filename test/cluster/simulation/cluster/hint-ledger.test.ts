@@ -62,20 +62,20 @@ describe("the hint ledger", () => {
     });
     if (first.outcome === "refused") throw new Error("the first write must be accepted");
     const set = policy.encode(first.set);
-    const held = new Map([["n1", set]]);
+    const versionsByNode = new Map([["n1", set]]);
     const context: HintCheckContext = {
       hasIntactDisk: () => true,
       wasNeverFull: () => true,
       findOwners: () => ["n1", "n2", "n3"],
     };
-    return { policy, held, set, context };
+    return { policy, held: versionsByNode, set, context };
   }
 
   test("requires the target to have the write once its hint is removed", async () => {
-    const { policy, held, set, context } = createFixture();
+    const { policy, held: versionsByNode, set, context } = createFixture();
     const ledger = new HintLedger(
       "n1",
-      async (node) => held.get(node),
+      async (node) => versionsByNode.get(node),
       () => 0,
     );
     ledger.begin(false);
@@ -90,11 +90,11 @@ describe("the hint ledger", () => {
       "n1 removed its hint of key k before n2 had the write",
     ]);
     ledger.violations.length = 0;
-    held.set("n2", set);
+    versionsByNode.set("n2", set);
     await ledger.checkTargets(policy, context);
     expect(listViolations(ledger)).toEqual([]);
     // It is still a violation if n1 has since lost the write too, because the write was durable.
-    held.clear();
+    versionsByNode.clear();
     await ledger.checkTargets(policy, context);
     expect(listViolations(ledger)).toEqual([
       "n1 removed its hint of key k before n2 had the write",
@@ -102,10 +102,10 @@ describe("the hint ledger", () => {
   });
 
   test("requires the other owners to have the write of an expired hint", async () => {
-    const { policy, held, set, context } = createFixture();
+    const { policy, held: versionsByNode, set, context } = createFixture();
     const ledger = new HintLedger(
       "n1",
-      async (node) => held.get(node),
+      async (node) => versionsByNode.get(node),
       () => 0,
     );
     ledger.begin(false);
@@ -119,7 +119,7 @@ describe("the hint ledger", () => {
       "n1 removed its hint of key k before n2 had the write",
     ]);
     ledger.violations.length = 0;
-    held.set("n3", set);
+    versionsByNode.set("n3", set);
     await ledger.checkTargets(policy, { ...context, findOwners: () => ["n2", "n3"] });
     expect(listViolations(ledger)).toEqual([]);
   });

@@ -53,7 +53,7 @@ describe("a fault schedule", () => {
           : [],
       );
       for (const { atMs } of outages) {
-        const down = outages.filter((it) => it.atMs <= atMs && it.untilMs >= atMs);
+        const down = outages.filter((outage) => outage.atMs <= atMs && outage.untilMs >= atMs);
         expect(down.length, `seed ${seed}`).toBe(1);
       }
     }

@@ -70,8 +70,11 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("records persist across trials, and only client-side metrics are reported", async () => {
-      const asked = { servers: [{ store: servers.address }], run: { durability: "os" } } as const;
-      const { found } = await connectServers(context, asked, new StartedServers(context, dir));
+      const question = {
+        servers: [{ store: servers.address }],
+        run: { durability: "os" },
+      } as const;
+      const { found } = await connectServers(context, question, new StartedServers(context, dir));
       const properties = { readproportion: "50", insertproportion: "50" };
       const run = new SideBySide({
         engines: found,
@@ -102,9 +105,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const folder = path.join(dir, "started");
       const deps = { ...context, clock: systemClock, timer: systemTimer };
       const started = new StartedServers(deps, folder);
-      const asked = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
-      const [first] = (await connectServers(deps, asked, started)).found;
-      const [second] = (await connectServers(deps, asked, started)).found;
+      const question = { servers: [{ store: "redis" }], run: { durability: "group" } } as const;
+      const [first] = (await connectServers(deps, question, started)).found;
+      const [second] = (await connectServers(deps, question, started)).found;
       const address = first!.server!.store.address!;
       expect(second!.server!.store.address).toBe(address);
       const ping = () => sendRedisCommand(Number(new URL(address).port), "PING");

@@ -195,7 +195,7 @@ describe("the live view", () => {
  * Returns the source of a custom engine that behaves like `null`, but reports a flush every 500
  * puts.
  */
-function reportingModule(root: string): string {
+function generateReportingEngine(root: string): string {
   const engine = JSON.stringify(path.join(root, "engines/null/null.ts"));
   return `import { nullModule } from ${engine};
 export const engine = {
@@ -231,7 +231,7 @@ describe("from the command line", () => {
   beforeAll(() => {
     dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-watch-"));
     engine = path.join(dir, "reporting.ts");
-    fs.writeFileSync(engine, reportingModule(process.cwd()));
+    fs.writeFileSync(engine, generateReportingEngine(process.cwd()));
   });
 
   afterAll(() => {

@@ -33,10 +33,13 @@ test.each([
   ["both", { READ: 7, "Intended-READ": 93 }],
 ])(
   "measurement.interval=%s writes its latencies in microseconds, without warm-up",
-  (clock, maxima) => {
+  (intervalKind, maxima) => {
     const dir = fs.mkdtempSync(path.join(os.tmpdir(), "ringbench-hdr-"));
     try {
-      const properties = [`measurement.interval=${clock}`, `hdrhistogram.output.path=${dir}/`];
+      const properties = [
+        `measurement.interval=${intervalKind}`,
+        `hdrhistogram.output.path=${dir}/`,
+      ];
       const { client } = resolveProperties(["hdrhistogram.fileoutput=true"], properties);
       const intervals = [
         createInterval(0, true),
