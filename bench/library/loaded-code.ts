@@ -14,8 +14,8 @@ export function checkCodeUnchanged(runs: Parameters<typeof hashCode>[0]): void {
     const file = path.resolve(toModulePath(name));
     if (!firstHashes.has(file)) firstHashes.set(file, sha256);
     if (firstHashes.get(file) === sha256) continue;
-    const problem =
-      `${name} has changed since this process loaded it, ` + "and Node caches the old code";
+    const reason = "Node caches the old code";
+    const problem = `${name} has changed since this process loaded it, and ${reason}`;
     throw new UsageError(`${problem}; start a new process`);
   }
 }

@@ -110,8 +110,8 @@ class Pass {
     const recording = this.recorder.finish(endNs);
     const isShort = recording.operations < expected;
     const isCutShort = this.#timeIsUp && !signal.aborted && isShort;
-    const timeLimitNote =
-      "stopped at the time limit after " + `${recording.operations} of ${expected} operations`;
+    const progress = `${recording.operations} of ${expected} operations`;
+    const timeLimitNote = `stopped at the time limit after ${progress}`;
     return {
       ...recording,
       ...this.#stopwatch.check(recording),

@@ -326,8 +326,8 @@ function checkFaults(run: RunSettings, path: Path): Incompatibility | undefined 
     if (reason !== undefined) return { reason, at: path, within: [...path, i, "of"] };
     if (fault.kind === "join") for (const newcomer of fault.of) nodes.add(newcomer);
     if (workload.seconds !== undefined && fault.atMs >= workload.seconds * 1000) {
-      const reason =
-        "the fault would never start, because the run ends " + `after ${workload.seconds} s`;
+      const cause = `the run ends after ${workload.seconds} s`;
+      const reason = `the fault would never start, because ${cause}`;
       return { reason, at: path, within: [...path, i, "at"] };
     }
   }

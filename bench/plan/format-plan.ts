@@ -63,7 +63,8 @@ export function formatPlanSummary(
   return [
     `${formatCountWithNoun(runs.length, "run")}: ` +
       `${formatCountWithNoun(settings, "configuration")}, ` +
-      `${repeats === 1 ? "each once" : times}${remaining.length === 0 ? "" : `; about ${estimate}`}`,
+      (repeats === 1 ? "each once" : times) +
+      (remaining.length === 0 ? "" : `; about ${estimate}`),
     ...(done === 0
       ? []
       : [`${formatCount(done)} of them ${done === 1 ? "is" : "are"} already complete`]),

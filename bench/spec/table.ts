@@ -457,8 +457,7 @@ const part = {
       )
       .prefault([]),
     {
-      text:
-        "Faults to inject. To compare several lists, name them: " + "{healthy: [], killed: [...]}.",
+      text: "Faults to inject. To compare several lists, name them: {healthy: [], killed: [...]}.",
       default: "none",
       targets: [...CLUSTER_TARGETS, "store"],
     },

@@ -71,8 +71,8 @@ export function createClusterModule(
 /** Throws ENGINE_UNSUPPORTED for an engine on which nodes cannot run. */
 export function checkNodeEngine({ name, supports }: EngineModule): void {
   if (supports.persistent && supports.scan) return;
-  const message =
-    `engine ${name} cannot be used for cluster nodes, which ` + "require persistence and scans";
+  const reason = "which require persistence and scans";
+  const message = `engine ${name} cannot be used for cluster nodes, ${reason}`;
   throw new EngineError("ENGINE_UNSUPPORTED", message);
 }
 

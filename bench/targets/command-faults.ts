@@ -178,8 +178,8 @@ async function waitForRecovery(
 
 function createUnreachableError({ message }: Error): StoreError {
   const advice = "add an `undo` command to the fault";
-  const problem =
-    "the store is still not responding " + `${RECOVERY_TIMEOUT_SECONDS} s after the last fault`;
+  const when = `${RECOVERY_TIMEOUT_SECONDS} s after the last fault`;
+  const problem = `the store is still not responding ${when}`;
   return new StoreError("STORE_UNREACHABLE", `${problem} (${message}); ${advice}`);
 }
 

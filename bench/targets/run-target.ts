@@ -295,8 +295,8 @@ export function createKeptTarget(
 }
 
 export function createUnsupportedFaultError({ kind }: RunFault, target: string): ClusterError {
-  const text =
-    `fault ${kind} is not supported on target ${target}: ` + "remove the fault, or use target sim";
+  const advice = "remove the fault, or use target sim";
+  const text = `fault ${kind} is not supported on target ${target}: ${advice}`;
   return new ClusterError("CLUSTER_SETTINGS", text);
 }
 

@@ -126,8 +126,8 @@ class KeyNormalizer {
     const type = this.#types.get(text) ?? typeof key;
     this.#types.set(text, type);
     if (type === typeof key) return text;
-    const message =
-      `the key ${text} is a number in some events and a ` + "string in others; use one type";
+    const problem = "is a number in some events and a string in others";
+    const message = `the key ${text} ${problem}; use one type`;
     throw new HistoryError("HISTORY_VALUE", line, message);
   }
 }

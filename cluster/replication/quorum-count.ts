@@ -324,8 +324,8 @@ export class QuorumCount {
    * CLUSTER_EPOCH, which makes the client retry.
    */
   describeFailure(): { readonly code: ClusterErrorCode; readonly message: string } {
-    const what =
-      "too many replicas failed, with successful responses " + `from ${this.describeShortfall()}`;
+    const responses = `successful responses from ${this.describeShortfall()}`;
+    const what = `too many replicas failed, with ${responses}`;
     if (this.#hasOtherRing) {
       return {
         code: "CLUSTER_EPOCH",

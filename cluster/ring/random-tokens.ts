@@ -36,8 +36,8 @@ const TOKENS_MAX = 4096;
  */
 export function randomTokens(tokensPerNode: number): RingStrategy {
   if (!Number.isInteger(tokensPerNode) || tokensPerNode < 1 || tokensPerNode > TOKENS_MAX) {
-    const message =
-      "tokens per node must be an integer from 1 to " + `${TOKENS_MAX}, got ${tokensPerNode}`;
+    const range = `an integer from 1 to ${TOKENS_MAX}`;
+    const message = `tokens per node must be ${range}, got ${tokensPerNode}`;
     throw new RingError("RING_OPTIONS", message);
   }
   return {

@@ -217,8 +217,8 @@ export class NodeProcess {
   /** Checkpoints each keyspace into its own directory. Throws EngineError and ClusterError. */
   async #snapshot(name: string): Promise<void> {
     if (!NODE_NAME.test(name)) {
-      const message =
-        `invalid snapshot name ${JSON.stringify(name)}: use 1 ` + 'to 64 letters, digits or "._-"';
+      const advice = 'use 1 to 64 letters, digits or "._-"';
+      const message = `invalid snapshot name ${JSON.stringify(name)}: ${advice}`;
       throw new ClusterError("CLUSTER_SETTINGS", message);
     }
     const dir = path.join(this.#parts.config.dir, "snapshots", name);

@@ -1,6 +1,5 @@
 // The in-memory state of a store: the active memtable, the sealed memtables that await a flush, and
-// the current version of the tables. `TreeFiles` manages the files on disk and the manifest that
-// lists them.
+// the current version of the tables. tree-files.ts manages the files on disk.
 //
 // Read path of one key (`get`), newest data first, until the key is found:
 //   1. the active memtable
@@ -12,38 +11,24 @@
 //  I1. Newer memtables and tables are searched first, so the newest version of a key is found
 //      first.
 //  I2. In-memory state changes only after the manifest has been written.
-//  I3. The log of the active memtable is the last entry of the manifest, and the only `open` entry.
-//  I4. File ids are never reused.
 
 import assert from "node:assert";
-import path from "node:path";
 import type { EngineOptions } from "../engine.ts";
-import { EngineError, ignoreIoErrors, ioError } from "../errors.ts";
-import { openCached } from "../storage/file-cache.ts";
-import type { File } from "../storage/filesystem.ts";
-import { raiseFormat } from "../storage/folder.ts";
-import { createLogFile, LOG_HEADER_BYTES } from "../storage/log-file.ts";
+import { ignoreIoErrors } from "../errors.ts";
+import { LOG_HEADER_BYTES } from "../storage/log-file.ts";
 import { LogWriter } from "../storage/log-writer.ts";
-import { type ManifestEntry, writeManifest } from "../storage/manifest.ts";
 import { ReadPool } from "../storage/record.ts";
 import type { OwnedEngine } from "../threads/owner.ts";
 import { LookupResult, RunPool } from "./block.ts";
 import { CacheBudget, sumImageBytes } from "./cache-budget.ts";
-import { LogImage, Memtable } from "./memtable.ts";
+import type { LogImage, Memtable } from "./memtable.ts";
 import type { TreeUpdate } from "./reader.ts";
-import { formatLogName, LSM_IDENTITY, type RecoveredStore, recoverStore } from "./recovery.ts";
+import { type RecoveredStore, recoverStore } from "./recovery.ts";
 import type { LsmSettings } from "./settings.ts";
-import {
-  BlockCache,
-  createTableCounters,
-  Table,
-  type TableCounters,
-  TableSeeker,
-} from "./table.ts";
-import { formatTableName, getTablePath, type TableMetadata } from "./table-file.ts";
+import { BlockCache, createTableCounters, type Table, TableSeeker } from "./table.ts";
+import type { TableMetadata } from "./table-file.ts";
 import { sumImageBufferBytes, type TableImageBuffers } from "./table-image.ts";
-import { formatValueFileName, getValueFilePath } from "./value-file.ts";
-import { ValueFiles } from "./value-reader.ts";
+import { TreeFiles } from "./tree-files.ts";
 import { type LeveledTable, TreeVersion } from "./version.ts";
 
 /** The fill fraction of the memtable at which the worker thread for the first flush is started. */
@@ -382,226 +367,5 @@ export class Tree {
       return this.files.values.get(block, inBlock.valueStart, key.length);
     }
     return this.#pool.copy(block, inBlock.valueStart, inBlock.valueLength);
-  }
-}
-
-const SPARE_IMAGES_MAX = 1;
-
-// Creates the files of a tree, lists them in the manifest, and removes them.
-
-class TreeFiles {
-  readonly #options: EngineOptions;
-  readonly #writer: LogWriter;
-  readonly #cache: BlockCache;
-  readonly #counters: TableCounters;
-  #lastId: number;
-  /** All open tables, including those that only a cursor still reads. */
-  readonly #tables = new Set<Table>();
-  /** The value files that the open tables point to. */
-  readonly values: ValueFiles;
-  /** A lower bound on the format version of the store's directory. */
-  #format = LSM_IDENTITY.format;
-  #freed = Promise.resolve();
-  #isClosed = false;
-  /**
-   * Log images kept for reuse, because the runtime frees shared memory late and zeroes new memory.
-   */
-  readonly #spareImages: LogImage[] = [];
-
-  constructor(
-    options: EngineOptions,
-    writer: LogWriter,
-    cache: BlockCache,
-    counters: TableCounters,
-    lastId: number,
-  ) {
-    this.#options = options;
-    this.#writer = writer;
-    this.#cache = cache;
-    this.#counters = counters;
-    this.#lastId = lastId;
-    const { fileSystem, dir } = options;
-    const open = (id: number): File => openCached(fileSystem, getValueFilePath(dir, id), "read");
-    this.values = new ValueFiles(open, (bytes) => {
-      counters.getBytesRead += bytes;
-    });
-  }
-
-  /** Returns a file id that has never been used (I4). */
-  nextId(): number {
-    return ++this.#lastId;
-  }
-
-  openTable(metadata: TableMetadata): Table {
-    const { fileSystem, dir } = this.#options;
-    const file = openCached(fileSystem, getTablePath(dir, metadata.id), "read");
-    try {
-      return this.adoptTable(file, metadata);
-    } catch (error) {
-      file.closeSync();
-      throw error;
-    }
-  }
-
-  /** Opens all tables, or throws and leaves none open. */
-  openTables(list: readonly TableMetadata[]): Table[] {
-    const opened: Table[] = [];
-    try {
-      for (const metadata of list) opened.push(this.openTable(metadata));
-    } catch (error) {
-      for (const table of opened) this.closeTable(table);
-      throw error;
-    }
-    return opened;
-  }
-
-  /** Wraps an open file in a `Table`, and opens the value files that it points to. */
-  adoptTable(file: File, metadata: TableMetadata): Table {
-    this.values.hold(metadata.valueUses);
-    const table = new Table(file, metadata, this.#cache, this.#counters);
-    this.#tables.add(table);
-    return table;
-  }
-
-  /** Closes a table that was not added to the store. */
-  closeTable(table: Table): void {
-    this.#tables.delete(table);
-    table.dropImage();
-    table.file.closeSync();
-    this.values.release(table.metadata.valueUses);
-  }
-
-  /** Closes every table, even if it is in use; another process may open the store from now on. */
-  closeTables(): void {
-    this.#isClosed = true;
-    const listed = [...this.#tables].filter(({ isObsolete }) => !isObsolete);
-    for (const table of this.#tables) if (table.isObsolete) this.#dropTable(table);
-    for (const table of listed) this.closeTable(table);
-  }
-
-  /** Closes and removes a table that has no readers and is not in the manifest. */
-  removeTable(table: Table): void {
-    if (this.#isClosed) return;
-    table.forget();
-    this.#dropTable(table);
-  }
-
-  /** Removes a table, and the value files that no other table points to. */
-  #dropTable(table: Table): void {
-    this.#tables.delete(table);
-    this.#discard(table.file);
-    for (const file of this.values.release(table.metadata.valueUses)) this.#removeFile(file);
-  }
-
-  /**
-   * Removes an open file. The file is closed on another thread, because freeing its disk blocks
-   * would stall this thread.
-   */
-  #discard(file: File): void {
-    if (file.close === undefined || this.#isClosed || this.#options.background === "inline") {
-      ignoreIoErrors(() => file.closeSync());
-      this.#removeFile(file);
-      return;
-    }
-    this.#removeFile(file);
-    const closed = Promise.allSettled([this.#freed, file.close()]);
-    this.#freed = closed.then(() => {});
-  }
-
-  /** Resolves when all files removed so far have been closed. Never rejects. */
-  get freed(): Promise<void> {
-    return this.#freed;
-  }
-
-  /** Removes a file that the manifest does not list. If that fails, the next open removes it. */
-  #removeFile(file: File): void {
-    ignoreIoErrors(() => this.#options.fileSystem.removeSync(file.path));
-  }
-
-  createMemtable(sizeBytes: number): Memtable {
-    const { fileSystem, dir, durability } = this.#options;
-    const id = this.nextId();
-    const file = createLogFile(fileSystem, path.join(dir, formatLogName(id)), id, durability);
-    const at = this.#spareImages.findIndex((image) => image.capacityBytes === sizeBytes);
-    const image = at < 0 ? LogImage.allocate(sizeBytes) : this.#spareImages.splice(at, 1)[0]!;
-    return new Memtable({ id, file }, image);
-  }
-
-  /** Keeps the log image of a flushed memtable for reuse by the next memtable. */
-  recycle({ image }: Memtable): void {
-    if (this.#spareImages.length < SPARE_IMAGES_MAX) this.#spareImages.push(image);
-  }
-
-  /** Opens new descriptors for the logs, which a flush may remove. The caller must close them. */
-  reopenLogs(
-    sealed: readonly Memtable[],
-    active: Memtable,
-  ): { name: string; id: number; sizeBytes: number; file: File }[] {
-    return [...sealed, active].map(({ log: { id, file }, sealedBytes }) => ({
-      name: formatLogName(id),
-      id,
-      sizeBytes: sealedBytes > 0 ? sealedBytes : this.#writer.endOffset,
-      file: this.#options.fileSystem.openSync(file.path, "read"),
-    }));
-  }
-
-  /** Closes a new log after a failed manifest write. Keeps its file if the manifest may list it. */
-  discardLog({ log }: Memtable, error: unknown): void {
-    log.file.closeSync();
-    const mayBeListed = error instanceof EngineError && error.code === "ENGINE_READ_ONLY";
-    if (!mayBeListed) this.#removeFile(log.file);
-  }
-
-  /** Removes a log whose records are in a table, once any sync in progress has finished. */
-  removeLog({ log }: Memtable): void {
-    const close = (): void => this.#discard(log.file);
-    const syncing = this.#writer.forget(log.file);
-    if (syncing === undefined) close();
-    else syncing.then(close, close);
-  }
-
-  /**
-   * Writes the manifest. If this throws an EngineError, the old manifest is still valid. The
-   * exception is ENGINE_READ_ONLY: it is then unknown which manifest is valid, and the store stops
-   * accepting writes.
-   */
-  writeManifest(
-    version: TreeVersion,
-    sealed: readonly Memtable[],
-    active: Memtable,
-    isClosed = false,
-  ): void {
-    const { fileSystem, dir } = this.#options;
-    const entries: ManifestEntry[] = [];
-    for (const [id, { fileBytes }] of version.valueFiles) {
-      entries.push({ name: formatValueFileName(id), sizeBytes: fileBytes });
-    }
-    for (const [level, tables] of version.levels.entries()) {
-      for (const { metadata } of tables) {
-        entries.push({ name: formatTableName(metadata.id), sizeBytes: metadata.sizeBytes, level });
-      }
-    }
-    for (const { log, sealedBytes } of sealed) {
-      entries.push({ name: formatLogName(log.id), sizeBytes: sealedBytes });
-    }
-    const sizeBytes = isClosed ? this.#writer.endOffset : undefined;
-    entries.push({ name: formatLogName(active.log.id), sizeBytes });
-    const open = entries.filter((entry) => entry.sizeBytes === undefined);
-    assert(
-      open.every((entry) => entry === entries.at(-1)),
-      "I3: only the last manifest entry may be open",
-    );
-    try {
-      const { format } = version;
-      if (format > this.#format) {
-        raiseFormat(fileSystem, dir, { engine: LSM_IDENTITY.engine, format });
-        this.#format = format;
-      }
-      writeManifest(fileSystem, dir, entries);
-    } catch (cause) {
-      const error = ioError(cause, `cannot write the manifest of ${dir}`, dir);
-      if (error.code === "ENGINE_READ_ONLY") this.#writer.stop(error);
-      throw error;
-    }
   }
 }

@@ -103,8 +103,8 @@ async function loadCanvas() {
     return await import("@napi-rs/canvas");
   } catch (cause) {
     const advice = "npm install @napi-rs/canvas";
-    const message =
-      "drawing charts requires the package @napi-rs/canvas, " + `which failed to load: ${advice}`;
+    const requirement = "drawing charts requires the package @napi-rs/canvas";
+    const message = `${requirement}, which failed to load: ${advice}`;
     throw new ReportError("REPORT_PACKAGE", message, undefined, cause);
   }
 }

@@ -503,7 +503,8 @@ function renderLegend(workloads: readonly Workload[]): Markup | undefined {
     titlesWithCompactions.length === workloads.length
       ? ""
       : ` in ${titlesWithCompactions.join(", ")}`;
-  const rate = `Operations/s${titlesWithCompactions.length === 0 ? "" : `, compactions included${where}`}`;
+  const qualifier = titlesWithCompactions.length === 0 ? "" : `, compactions included${where}`;
+  const rate = `Operations/s${qualifier}`;
   const metricNote = workloads.some(({ set }) => set?.open)
     ? `${rate}; p99 response time for open-loop workloads. `
     : `${rate}. `;

@@ -116,8 +116,8 @@ function formatLegend(workloads: readonly SetVerdict[], cores: number): string {
   const rows = workloads.flatMap(({ set }) => set.groups.flatMap((group) => group.rows));
   const [first] = workloads as [SetVerdict];
   const hasLocalNodes = rows.some(({ target }) => target === "processes");
-  const sharedCoresNote =
-    `The cluster nodes shared this machine's ${cores} ` + "cores with the load generator.";
+  const sharedCores = `this machine's ${cores} cores`;
+  const sharedCoresNote = `The cluster nodes shared ${sharedCores} with the load generator.`;
   return [
     "Each cell shows the median over the runs, with the min–max range below it.",
     ...(workloads.length === 1

@@ -131,17 +131,12 @@ ${reasons && html`<ul class="reasons">${reasons}</ul>`}
 ${renderOperationsTable(set)}
 ${renderNotes(set)}
 <div class="charts">${chartMarkup || undefined}${renderEventTables(set, detail.listedMax)}</div>`;
-  const summaryParts = [
-    describeOperationMix(set),
-    "per-operation results, latencies, charts over time",
-  ];
-  const markup = renderPanel(
-    set.id,
-    set.title,
-    summaryParts.filter((each) => each !== "").join(": "),
-    body,
-  );
-  return { markup, charts };
+  return { markup: renderPanel(set.id, set.title, summarizeSection(set), body), charts };
+}
+
+function summarizeSection(set: ComparisonSet): string {
+  const contents = "per-operation results, latencies, charts over time";
+  return [describeOperationMix(set), contents].filter((part) => part !== "").join(": ");
 }
 
 function countRuns(set: ComparisonSet): number {

@@ -83,8 +83,8 @@ const CURSOR_MOVEMENT = /\\(?:x1b|u001b|u\{1b\})\[(?![\d;]*m)|write\(["`]\\r(?!\
  */
 export function checkCursorMovements(path: string, text: string): Problem[] {
   if (path === PROGRESS_DISPLAY || path.startsWith("test/")) return [];
-  const message =
-    "cursor movement outside the progress display; use " + `${PROGRESS_DISPLAY} to show progress`;
+  const advice = `use ${PROGRESS_DISPLAY} to show progress`;
+  const message = `cursor movement outside the progress display; ${advice}`;
   return text
     .split("\n")
     .flatMap((line, index) =>

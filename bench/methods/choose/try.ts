@@ -112,8 +112,8 @@ export function formatTuningPlan(questions: readonly PreparedQuestion[]): string
   });
   const { length } = questions[0]!.profiles!;
   const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
-  const subject =
-    `${prefix}${length === 1 ? "1 profile" : `${length} profiles`} ` + "and a confirmation run";
+  const profileCount = length === 1 ? "1 profile" : `${length} profiles`;
+  const subject = `${prefix}${profileCount} and a confirmation run`;
   return `${subject}: about ${shortest} including loading, up to ${longest} on a noisy machine`;
 }
 

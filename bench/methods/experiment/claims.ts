@@ -91,9 +91,8 @@ function checkClusterOnlyMetrics(
 ): string | undefined {
   const [metric] = /\b(?:staleReads|lostWrites)\b/i.exec(claim) ?? [];
   if (metric === undefined || runs.some(({ target }) => target !== "engine")) return undefined;
-  return (
-    `a standalone engine has no ${metric}; measure a cluster, ` + "for example with `target: sim`"
-  );
+  const advice = "measure a cluster, for example with `target: sim`";
+  return `a standalone engine has no ${metric}; ${advice}`;
 }
 
 interface EvaluationOptions {

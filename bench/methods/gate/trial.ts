@@ -225,7 +225,7 @@ function markStoppedEarly(metric: MetricVerdict): MetricVerdict {
 
 function mergeRounds(first: MetricVerdict, second: MetricVerdict): MetricVerdict {
   if (second.verdict === first.verdict || second.verdict === "insufficient") return second;
-  const reason =
-    `${first.verdict} in the first round but not in the ` + "second, so attributed to chance";
+  const conclusion = "so attributed to chance";
+  const reason = `${first.verdict} in the first round but not in the second, ${conclusion}`;
   return { ...second, verdict: "unchanged", reason };
 }

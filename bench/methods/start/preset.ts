@@ -13,8 +13,8 @@ import {
 import type { TrialSettings } from "../choose/trials.ts";
 
 const FILE = getPresetPath("first-look");
-const INVALID_PRESET_MESSAGE =
-  `${FILE}: in the part "engines", only the engine and the ` + "workload may have several values";
+const ENGINES_RULE = "only the engine and the workload may have several values";
+const INVALID_PRESET_MESSAGE = `${FILE}: in the part "engines", ${ENGINES_RULE}`;
 
 export function readPreset(): Promise<Experiment> {
   return readExperiment(FILE, {});

@@ -303,8 +303,8 @@ const SERVER_ERRORS: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
 ];
 
 const SCHEME_ADVICE = "use rediss:// with TLS and redis:// without";
-const CLOSED_MESSAGE =
-  "the server closed the connection immediately; check " + `the address (${SCHEME_ADVICE})`;
+const ADDRESS_ADVICE = `check the address (${SCHEME_ADVICE})`;
+const CLOSED_MESSAGE = `the server closed the connection immediately; ${ADDRESS_ADVICE}`;
 /**
  * A TLS server responds to a plaintext request with an alert, whose first byte is 21 (RFC 8446).
  */

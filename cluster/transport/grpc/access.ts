@@ -407,8 +407,8 @@ export class Access {
     if (!this.#hasCertificates) return this.#checkProof(caller);
     const { CN, OU } = getCertificateSubject(caller);
     if (OU === NODE_ROLE && CN === node) return undefined;
-    const details =
-      `the certificate does not belong to node ${node}: ` + "create one with `ringbench certs`";
+    const certificateAdvice = "create one with `ringbench certs`";
+    const details = `the certificate does not belong to node ${node}: ${certificateAdvice}`;
     return { code: status.UNAUTHENTICATED, details };
   }
 
@@ -463,8 +463,8 @@ function parseTokens(text: string): Token[] {
     if (token.length >= TOKEN_LENGTH_MIN && isRole && extra === undefined) {
       return [{ hash: sha256(token), role: role as Role }];
     }
-    const advice =
-      "expected `TOKEN ROLE`, with a token of at least " + `${TOKEN_LENGTH_MIN} characters`;
+    const tokenRule = `a token of at least ${TOKEN_LENGTH_MIN} characters`;
+    const advice = `expected \`TOKEN ROLE\`, with ${tokenRule}`;
     const message =
       `line ${i + 1} of the token file: ${advice} and one of ` + `the roles ${ROLES.join(", ")}`;
     throw new ClusterError("CLUSTER_SETTINGS", message);

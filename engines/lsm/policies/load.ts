@@ -61,8 +61,8 @@ function checkPolicy(candidate: unknown, module: string): CompactionPolicy {
 
 /** Creates the error for a name that matches neither a built-in policy nor a module. */
 export function createUnknownPolicyError(name: string): EngineError {
-  const known =
-    `use ${listPolicyNames().join(", ")}, or the path or ` + "package name of a custom policy";
+  const custom = "the path or package name of a custom policy";
+  const known = `use ${listPolicyNames().join(", ")}, or ${custom}`;
   const missing = describeMissingFile(name);
   const why = missing === undefined ? `; ${known}` : `: ${missing}`;
   const what = `setting compaction of engine lsm: unknown policy "${name}"`;

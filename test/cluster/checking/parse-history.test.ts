@@ -140,8 +140,8 @@ describe("edn", () => {
     const others =
       String.raw`[##NaN \a \newline \( 1/2 0x1b2c sym/bol -> #'a/b #"\d\"" #<Foo bar@1f>] ` +
       '#object[java.lang.Object 0x1b "x"] {:via [{:type clojure.lang.ExceptionInfo}]}';
-    const failed =
-      `:process 0 :type :info :f :write :value [:no ${others}] ` + `:exception {:a [${others}]}`;
+    const exception = `:exception {:a [${others}]}`;
+    const failed = `:process 0 :type :info :f :write :value [:no ${others}] ${exception}`;
     expect(isTextLinearizable(formatEdn(write, failed, read, emptyResult), "edn")).toBe(true);
     const seen = ":process 1 :type :ok :f :read :value 1";
     expect(

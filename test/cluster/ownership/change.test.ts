@@ -207,13 +207,13 @@ test("a coordinator with a stale ring fails, and learns the ring from the replic
     const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
     let next = beginResize(cluster, founding, 4);
     const node = cluster.nodes.get("n1")!;
-    const send = [
+    const senders = [
       (client: ClusterClient) => client.get("data", key),
       (client: ClusterClient) => client.put("data", key, bytes("b")),
       (client: ClusterClient) => client.getMany("data", [key, bytes("c")]),
       (client: ClusterClient) => client.scanPage("data", {}),
     ];
-    for (const sendRequest of send) {
+    for (const sendRequest of senders) {
       for (const id of ["n2", "n3"]) cluster.nodes.get(id)!.learn(next);
       const noRetryClient = cluster.client({ attemptsMax: 1, at: "n1" });
       noRetryClient.useOwnership(node.ownership);

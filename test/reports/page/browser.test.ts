@@ -150,8 +150,8 @@ describe.skipIf(!executable)("the report in a browser (needs Chromium)", () => {
     expect(await table.locator("table").count(), "the table is built only when opened").toBe(0);
     await pages.page.locator("details.figures:has(#set-1-throughput-table) summary").click();
     await expect.poll(() => table.locator("tr").count()).toBe(11);
-    const headers = () => table.locator("tr").first().locator("th").allTextContents();
-    expect(await headers()).toEqual(["Point", "hashlog", "memory"]);
+    const readHeaders = () => table.locator("tr").first().locator("th").allTextContents();
+    expect(await readHeaders()).toEqual(["Point", "hashlog", "memory"]);
     const second = () => table.locator("tr").nth(1).locator("td").first().textContent();
     expect(await second()).toMatch(/^[\d.]+ k at 1\.0 s, warm-up$/);
     const before = await table.textContent();

@@ -73,8 +73,8 @@ async function addNode(context: CliContext, flags: AddFlags): Promise<void> {
     context.warn(`moving ${(100 * moved).toFixed(1)} % of the ring`);
     const { cluster } = await waitUntilStable(context, newNodeAdmin, { id, epoch });
     const node: AddedNode = { id, address, pid: findNodePid(dir, id), dc, cluster };
-    const text =
-      `${id}  ${address}  ${dc}  pid ${node.pid}\nThe node ` + "now owns its part of the ring.";
+    const done = "The node now owns its part of the ring.";
+    const text = `${id}  ${address}  ${dc}  pid ${node.pid}\n${done}`;
     context.out(`${flags.json ? JSON.stringify(node) : text}\n`);
   } catch (error) {
     if (findNodePid(dir, id) !== undefined) {

@@ -91,7 +91,7 @@ function tryRunProgram(program: string, args: readonly string[], cwd: string): s
 }
 
 function createPackError(problem: string): EngineError {
-  const message =
-    `cannot pack the running ringbench (${problem}): pass a ` + "ringbench tarball with --from";
+  const advice = "pass a ringbench tarball with --from";
+  const message = `cannot pack the running ringbench (${problem}): ${advice}`;
   return new EngineError("ENGINE_IO", message);
 }

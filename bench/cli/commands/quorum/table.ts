@@ -124,8 +124,8 @@ export function formatSweep(
 /** Formats an interrupted sweep. `rows` are the settings whose measurement completed. */
 export function formatPartialSweep(rows: readonly QuorumRow[], settings: number): string {
   const table = rows.length === 0 ? [] : [...formatTable(rows), ""];
-  const note =
-    `only ${rows.length} of ${settings} settings were ` + "measured: too few for a recommendation";
+  const consequence = "too few for a recommendation";
+  const note = `only ${rows.length} of ${settings} settings were measured: ${consequence}`;
   return `${[...table, note].join("\n")}\n`;
 }
 

@@ -256,8 +256,8 @@ describe("a compaction policy", () => {
 
   test("violates only rule P2 (docs/own-policy.md) if it skips a table in age order", async () => {
     const tablesWithGap = "tables: runs.filter((_, i) => i !== 2).map(({ id }) => id)";
-    const plan =
-      "({ levels: [runs] }) => runs.length > 4 ? { " + `${tablesWithGap}, toLevel: 0 } : undefined`;
+    const merge = `{ ${tablesWithGap}, toLevel: 0 }`;
+    const plan = `({ levels: [runs] }) => runs.length > 4 ? ${merge} : undefined`;
     const { exit, err, document } = await conformJson([policy("leaving", plan)]);
     expect(exit, err).toBe(1);
     expect(document).toMatchObject({ engine: "lsm", policy: "leaving", brokenRules: ["P2"] });

@@ -113,7 +113,10 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     const sendCommand = (action: string, name: string) =>
       cli("stores", action, name, "--dir", data());
     const toSuccess = (out: string) => ({ exit: 0, out: `${out}\n`, err: "" });
-    const rejected = (exit: number, err: string) => ({ exit, err: expect.stringContaining(err) });
+    const createRejection = (exit: number, err: string) => ({
+      exit,
+      err: expect.stringContaining(err),
+    });
     const connect = (address: string) => {
       const options = { space: "mine", read: "primary", write: "async", clients: 1, scans: false };
       return redisKind.connect(new URL(address), options);
@@ -131,7 +134,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       await vi.waitFor(async () => expect(await countCopies()).toBe(1), { timeout: 600_000 });
       const restart = `stores restart redis-2 --dir ${data()}`;
       for (const action of ["kill", "pause", "resume"]) {
-        expect(await sendCommand(action, "redis-2")).toMatchObject(rejected(64, restart));
+        expect(await sendCommand(action, "redis-2")).toMatchObject(createRejection(64, restart));
       }
       expect(await sendCommand("restart", "redis-2")).toEqual(
         toSuccess("redis-2 is running again"),
@@ -149,7 +152,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       cleanups.unshift(() => store.close());
       expect(await sendCommand("pause", "redis-1")).toEqual(toSuccess("redis-1 is paused"));
       expect(await sendCommand("pause", "redis-1")).toMatchObject(
-        rejected(64, "is already paused"),
+        createRejection(64, "is already paused"),
       );
       const events: string[] = [];
       const key = new Uint8Array([1]);
@@ -160,7 +163,9 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(await sendCommand("resume", "redis-1")).toEqual(toSuccess("redis-1 has resumed"));
       await write;
       expect(events).toEqual(["resumed", "answer"]);
-      expect(await sendCommand("resume", "redis-1")).toMatchObject(rejected(64, "is not paused"));
+      expect(await sendCommand("resume", "redis-1")).toMatchObject(
+        createRejection(64, "is not paused"),
+      );
       const promoted = await sendCommand("promote", "redis-2");
       const [, newAddress] = /^redis-2 now accepts writes: --store (redis:.*)\n$/.exec(
         promoted.out,
@@ -172,7 +177,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     });
 
     test("a command that cannot be carried out reports the cause and the fix", async () => {
-      const noServers = rejected(
+      const noServers = createRejection(
         70,
         `no servers owned by this user are running in ${data()}; ` +
           "start them with `ringbench stores up`",
@@ -181,7 +186,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       const { pid } = await startStores("redis", "--keep");
       expect(fs.statSync(path.join(data(), "control")).mode & 0o077).toBe(0);
       expect(await sendCommand("kill", "redis-7")).toMatchObject(
-        rejected(64, 'unknown server "redis-7";'),
+        createRejection(64, 'unknown server "redis-7";'),
       );
       process.kill(pid, "SIGKILL");
       await vi.waitFor(

@@ -7,7 +7,7 @@ import type { QuorumRow } from "../../../../reports/model/quorum.ts";
  * > N.
  */
 function createRow(r: number, w: number): QuorumRow {
-  const latency = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
+  const createLatency = (count: number) => ({ p50: count * 1e6, p99: 2 * count * 1e6, p999: 9e6 });
   const fraction = r + w > 3 ? 0 : 0.1;
   return {
     n: 3,
@@ -18,8 +18,8 @@ function createRow(r: number, w: number): QuorumRow {
     faults: [],
     fanout: "all",
     opsPerSec: 1,
-    readLatencyNs: latency(r),
-    writeLatencyNs: latency(w),
+    readLatencyNs: createLatency(r),
+    writeLatencyNs: createLatency(w),
     staleReadFraction: fraction,
     staleReadInterval: [fraction * 0.9, fraction * 1.1 + 0.001],
     lostUpdates: 0,
