@@ -1,6 +1,7 @@
 // The keyspaces of one node (`Hosting`). Each has its own store, which holds versioned values
 // (`HostedStore`) or, if the keyspace is linearizable, registers (`RegisterStore`). A "keeper"
-// (`StoreKeeper`) opens a store, and reopens or replaces it after a failure.
+// (`StoreKeeper`) opens a store, and reopens or replaces it after a failure. `watch` supervises a
+// background task: if the task rejects, the node stops.
 //
 // Invariants:
 //  I1. Every store that was opened is closed, whatever else fails.
@@ -106,7 +107,9 @@ export class Hosting {
     return incomplete.map(({ keyspace }) => keyspace.name);
   }
 
-  /** Opens the hint store, and loads the hints of an earlier run. Throws EngineError. */
+  /**
+   * Opens the store of handoff hints, and loads the hints of an earlier run. Throws EngineError.
+   */
   async openHints(dir: string, parts: Omit<HintStoreDeps, "engine">): Promise<HintStore> {
     const keeper = this.#createEngineKeeper("hints", dir, {
       onReopened: () => this.#parts.watch(hints.restore()),

@@ -86,7 +86,7 @@ export class ClusterNode {
       // The ownership with which a new cluster is created.
       founding: ring && foundingOwnership(cluster, ring, chooseRegisterVoters(ring, [])),
       dir: path.join(dir, "plan"),
-      openStore: (storeDir, use) => this.#serving!.hosting.openVotes(storeDir, use),
+      openStore: (storeDir, options) => this.#serving!.hosting.openVotes(storeDir, options),
       send: (to, message) => this.#send(to, message),
       adopt: (ownership) => this.#adopt(ownership),
       releaseData: () => this.#serving?.discardStaleData() ?? false,
@@ -420,7 +420,8 @@ class MessageRouter {
       else this.#dispatch(from, message, opened, waitedMs);
     } catch (error) {
       const isMalformedMessage = error instanceof ClusterError && error.code === "CLUSTER_MESSAGE";
-      // Malformed versions occur only in responses. The request that is waiting for them times out.
+      // A malformed version state (VERSION_STATE) occurs only in a response. The request that is
+      // waiting for that response times out.
       const isMalformedState = error instanceof VersioningError && error.code === "VERSION_STATE";
       if (!isMalformedMessage && !isMalformedState) throw error;
       // I1: no error is sent back, since nothing in a malformed datagram can be trusted, not even

@@ -49,7 +49,7 @@ interface ProposalDeps {
   readonly acceptor: Acceptor;
 }
 
-/** "offer" is the write-back of a get (its step 2 above). */
+/** The phase "offer" is the write-back of a get (its step 2 above). */
 type Phase = "peek" | "offer" | "prepare" | "accept";
 
 class Proposal implements PollListener {

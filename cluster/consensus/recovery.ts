@@ -137,6 +137,7 @@ interface RecoveryWalkDeps {
   readonly electorates: Electorates;
   readonly recover: (keyString: string, key: Uint8Array) => void;
   readonly send: (to: NodeId, message: VoteMessageByKind<"list">) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 

@@ -56,6 +56,7 @@ export interface SweepParts {
   readonly read: (key: Uint8Array, timeoutMs: number) => Promise<RegisterAnswer>;
   /** Returns undefined if the bytes may be sent now, else a promise that resolves when they may. */
   readonly pace: (bytes: number) => Promise<void> | undefined;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 

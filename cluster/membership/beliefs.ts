@@ -43,6 +43,7 @@ export interface BeliefsParts {
   readonly file: IncarnationFile;
   readonly meta: Uint8Array;
   readonly onMeta: (node: NodeId, meta: Uint8Array) => void;
+  /** Called when a member is marked up or down. */
   readonly onUp: (node: NodeId, isUp: boolean) => void;
   /** Called when a member itself reports a new incarnation. */
   readonly onIncarnation: (member: Member) => void;

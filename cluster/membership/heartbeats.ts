@@ -33,7 +33,7 @@ const NORMAL_DEVIATION_MIN_INTERVALS = 0.1;
 const NORMAL_PAUSE_INTERVALS = 3;
 /** The bytes reserved for the kind, flag and count of a heartbeat message. */
 const BEATS_HEAD_BYTES = 8;
-/** The maximum number of unknown members per request, so that the responses cause no burst. */
+/** The maximum number of unknown members per request, to avoid a burst of responses. */
 const UNKNOWN_MEMBERS_MAX = 16;
 
 export class Heartbeats {
@@ -65,6 +65,7 @@ export class Heartbeats {
     member.arrivals.recordBeat(this.#nowMs());
   }
 
+  /** Merges received heartbeats. With `wantsAnswer`, replies with those that are newer here. */
   handleBeats(from: NodeId, { beats, wantsAnswer }: PartByKind<"beats">): void {
     const newer: Beat[] = [];
     const unknown: NodeId[] = [];

@@ -55,7 +55,7 @@ export interface CentreState {
   readonly members: readonly RingNode[];
   /** The highest replica count of any keyspace in the data centre. */
   readonly replicas: number;
-  /** The needs observed since the last change, oldest first. */
+  /** The capacity needed at each evaluation since the last ring change, oldest first. */
   readonly needs: readonly CapacityNeed[];
   /** The node that decides. */
   readonly self: NodeId;

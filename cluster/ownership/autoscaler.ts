@@ -51,6 +51,7 @@ interface AutoscalerParts extends Omit<ScalerParts, "settings" | "dismiss">, Aut
   readonly isUp: (node: NodeId) => boolean;
   /** Sends a message to another node; never called with this node's id. */
   readonly send: (to: NodeId, payload: Uint8Array) => void;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 
@@ -238,7 +239,7 @@ type Reports = ReadonlyMap<NodeId, LoadReport>;
 class Scaler {
   readonly #parts: ScalerParts;
   readonly #machines: MachinePool;
-  /** The observed needs of each data centre since the last change. */
+  /** The capacity that each data centre needed at each evaluation since the last ring change. */
   readonly #needs = new Map<string, CapacityNeed[]>();
   #changedMs: number;
 

@@ -46,7 +46,10 @@ export interface RingChange {
   readonly gone: readonly NodeId[];
 }
 
-/** An immutable assignment of keys to nodes. */
+/**
+ * An immutable assignment of keys to nodes. Its `voters` are the nodes that vote in the consensus
+ * register that stores this value.
+ */
 export interface Ownership {
   /** The name of the cluster: letters, digits and "._-", 1 to 64 characters. */
   readonly cluster: string;
@@ -59,6 +62,7 @@ export interface Ownership {
   readonly step: OwnershipStep;
   readonly ring: Ring;
   readonly voters: readonly NodeId[];
+  /** The ring change in progress; undefined in the step `stable`. */
   readonly change: RingChange | undefined;
   /**
    * For each node of either ring, the epoch since which it has been a member without interruption.

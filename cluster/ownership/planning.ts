@@ -81,7 +81,7 @@ export class Planning {
   readonly #follower: Follower;
   readonly #poller: MemberPoller;
   #register: PlanRegister | undefined;
-  /** Leads ring changes while this node is the first voter that is up. */
+  /** Leads ring changes while this node is the ownership register's first voter that is up. */
   #steward: Steward | undefined;
 
   constructor(parts: PlanningParts) {

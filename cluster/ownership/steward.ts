@@ -1,7 +1,7 @@
 // The steward is the node that begins and completes ring changes, like the claimant of riak_core.
-// Each node regards the first voter that it believes to be up as the steward, so two nodes may act
-// as steward at the same time. Each step is one compare-and-set in the ownership register
-// (plan-register.ts), so only one of them succeeds.
+// Each node regards the first voter of the ownership register that it believes to be up as the
+// steward, so two nodes may act as steward at the same time. Each step is one compare-and-set in
+// the ownership register (plan-register.ts), so only one of them succeeds.
 //
 // Every POLL_INTERVAL_MS while a change is in progress, the steward:
 //  1. Polls every member for whether it has adopted the epoch and finished its work for the step.

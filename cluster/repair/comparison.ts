@@ -79,7 +79,7 @@ async function pull(remote: RemoteReplica): Promise<EndReason> {
   const nodes = remote.local.getCompleteness?.() === "founding" ? [] : [0];
   if ((await requestSums(remote, 0, nodes)).keys === 0) return "equal";
   if (remote.getLocalTree().keys === 0) await copyAll(remote);
-  // Keys that failed so far are compared again.
+  // Reset the count, because the keys that failed so far are compared again.
   remote.counts.keysFailed = 0;
   return copyDifferences(remote, "pull", 0);
 }

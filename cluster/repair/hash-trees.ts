@@ -46,7 +46,7 @@ export class HashTree {
   readonly #sums: Float64Array;
 
   constructor(partition: Partition, level: number) {
-    assert(level >= 0 && level <= LEVEL_MAX, "the level must be from 0 to LEVEL_MAX");
+    assert(level >= 0 && level <= LEVEL_MAX, "a hash tree's level must be from 0 to LEVEL_MAX");
     this.partition = partition;
     this.level = level;
     this.#sums = new Float64Array(2 ** level);
@@ -84,7 +84,7 @@ export class HashTree {
 
   /** The sum of a node at a level from 0, the root, to `level`, the leaves. */
   sumOf(level: number, node: number): number {
-    assert(level <= this.level && node < 2 ** level, "the node must be within the tree");
+    assert(level <= this.level && node < 2 ** level, "the hash tree node must exist");
     const width = 2 ** (this.level - level);
     let sum = 0;
     for (let leaf = node * width; leaf < (node + 1) * width; leaf++) {
@@ -119,7 +119,7 @@ interface Slot {
   /** Undefined until the first tree is built. */
   tree: HashTree | undefined;
   /** The replacement tree, while it is being built. */
-  growing: HashTree | undefined;
+  growing: HashTree | undefined /** Whether the slot is queued for a tree build. */;
   isWaiting: boolean;
   /** The number of writes to the partition since this ring was adopted. */
   puts: number;
@@ -324,7 +324,7 @@ export class PartitionTrees {
     }
     slot.growing = undefined;
     slot.isWaiting = false;
-    assert(this.#waiting.shift() === slot, "trees must be built in queue order");
+    assert(this.#waiting.shift() === slot, "hash trees must be built in queue order");
   }
 }
 

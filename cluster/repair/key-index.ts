@@ -474,6 +474,7 @@ interface DirtyKeysDeps {
   readonly runtime: Runtime;
   readonly data: Engine;
   readonly index: KeyHashIndex;
+  /** Supervises a background task: if the task rejects, the node stops. */
   readonly watch: (work: Promise<unknown>) => void;
   /** Corrects an entry. */
   readonly apply: (position: number, key: Uint8Array, before: number, after: number) => void;

@@ -104,8 +104,8 @@ export class RemoteReplica {
   }
 
   /**
-   * Returns this node's hash tree. Throws ComparisonEndedError if it is not ready or has under
-   * `level` levels.
+   * Returns this node's hash tree. Throws ComparisonEndedError if the tree is not ready, or if its
+   * leaves are at a level less than `level`.
    */
   getLocalTree(level = 0): HashTree {
     const { index } = this.local;

@@ -90,7 +90,10 @@ export class Repairs {
     return this.#settings.graceMs ?? GRACE_MS;
   }
 
-  /** Starts comparing replicas. Call it once all keyspaces are being served. */
+  /**
+   * Starts comparing replicas. Call it once all keyspaces are being served. `watch` supervises a
+   * background task: if the task rejects, the node stops.
+   */
   start(isUp: (node: NodeId) => boolean, watch: (work: Promise<unknown>) => void): void {
     const { intervalMs } = this.#settings;
     const keyspaces = [...this.#keyspaces.keys()].map((name) =>

@@ -154,7 +154,10 @@ export class Scrub {
     }
   }
 
-  /** Reads the records of the next slice one by one, to find the corrupt ones (step 2). */
+  /**
+   * Reads the records of the next slice one by one, to find the corrupt ones (step 2). Returns
+   * "unlisted" if even the keys cannot be listed.
+   */
   async #checkKeysIndividually(): Promise<"more" | "end" | "unlisted"> {
     const { data } = this.#deps;
     const keys: Uint8Array[] = [];

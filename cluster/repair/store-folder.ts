@@ -92,7 +92,8 @@ export class StoreFolder {
   }
 
   /**
-   * Saves the progress, whose data must be durable. An I/O error only costs work after a restart.
+   * Saves the progress of a rebuild; the copied data must already be durable. An I/O error is
+   * ignored, because it only causes work to be repeated after a restart.
    */
   writeProgress(progress: Uint8Array): void {
     ignoreIoErrors(() => replaceFile(this.#files, this.dir, PROGRESS_FILE, progress));

@@ -120,7 +120,10 @@ export class Witness {
     return failed;
   }
 
-  /** Makes everything durable (I2), whatever the durability of the keyspace. */
+  /**
+   * Makes all writes durable (I2), whatever the durability of the keyspace. A flush within the last
+   * half of `graceMs` is sufficient, because it came after the first survey.
+   */
   async #flush(): Promise<void> {
     const { runtime, flush, graceMs } = this.#deps;
     const nowMs = runtime.clock.nowMs();

@@ -32,14 +32,14 @@ export interface HintCounters {
   readonly refused: number;
   /**
    * The size of the pending hints: their names (target, keyspace and key), plus the versions that
-   * are stored only for their sake.
+   * this node stores only because of these hints.
    */
   readonly bytes: number;
 }
 
 export interface StoredHint {
   readonly sinceMs: number;
-  /** The size of the versions that this node stores only for the sake of the hint. */
+  /** The size of the versions that this node stores only because of the hint. */
   copyBytes: number;
   /** A sequence number that changes each time a hint is stored for the key. */
   sequence: number;
@@ -148,7 +148,7 @@ export class Backlog {
     this.#checkCounters();
   }
 
-  /** Returns the size of a hint: its name, plus versions that are stored only for its sake. */
+  /** Returns the size of a hint: its name, plus the versions that are stored only because of it. */
   computeHintBytes(key: string, copyBytes: number): number {
     return this.#target.length + key.length + copyBytes;
   }

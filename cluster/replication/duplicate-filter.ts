@@ -75,7 +75,9 @@ export class DuplicateFilter<Id extends string | number> {
   readonly #words: number;
   readonly #gapWords: number;
   readonly #senders = new Map<Id, Sender>();
-  /** A logical clock that counts received messages. */
+  /**
+   * A logical clock that counts received messages. A sender's `lastSeen` is a value of this clock.
+   */
   #now = 0;
 
   /**

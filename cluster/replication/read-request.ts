@@ -124,7 +124,8 @@ export class ReadRequest implements OpenRequest {
     this.#number = this.#node.requests.open(this);
     if (mode.hedge) this.#startedMs = this.#node.runtime.clock.nowMs();
     if (mode.hedge && mode.fanOut === "r") this.#scheduleHedge();
-    // The local replica is read last, because remote nodes take longer to respond.
+    // Send in reverse order, so that the local replica is read last: remote nodes take longer to
+    // respond.
     for (let i = this.#responses.asked.length - 1; i >= 0; i--)
       this.#sendRead(i, mode.digests && i > 0);
   }

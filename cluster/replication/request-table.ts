@@ -68,7 +68,7 @@ export class SlotTable<T> {
 
   /** Returns a new number, at least SLOTS. Its value is set later. The table must not be full. */
   reserve(): number {
-    assert(!this.isFull, "I1: the table must not be full");
+    assert(!this.isFull, "I1: the table of open requests must not be full");
     const slot = this.#free.pop() ?? this.#numbers.push(0) - 1;
     const number = this.#sequence * SLOTS + slot;
     this.#sequence = this.#sequence + 1 < SEQUENCE_MAX ? this.#sequence + 1 : 1;
@@ -80,7 +80,7 @@ export class SlotTable<T> {
   /** Sets the value of a reserved number. */
   set(number: number, value: T): void {
     const slot = getSlot(number);
-    assert(this.#numbers[slot] === number, "I2: the number must be open");
+    assert(this.#numbers[slot] === number, "I2: the request number must still be open");
     this.#values[slot] = value;
   }
 
@@ -285,7 +285,7 @@ export class LoadLimit {
    * @param bytes the byte counter that all limits of the node share, or undefined for no byte limit
    */
   constructor(max: number, bytes?: WriteMemoryLimit, isForClients = false) {
-    assert(Number.isInteger(max) && max >= 1, "the limit must be a positive integer");
+    assert(Number.isInteger(max) && max >= 1, "the open request limit must be a positive integer");
     this.#max = max;
     this.#allowed = max;
     this.#bytes = bytes;

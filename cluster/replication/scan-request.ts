@@ -384,7 +384,7 @@ function mergeKey(
       merged = policy.encode(policy.merge(policy.decode(merged), policy.decode(encoded)));
     }
   });
-  assert(merged !== undefined, "at least one part must have the key");
+  assert(merged !== undefined, "at least one node's scan response must have the key");
   return merged;
 }
 

@@ -160,7 +160,10 @@ function computeMinPairs(
   const counts = minCounts.slice();
   const costs = counts.map((count) => countPairs(count, size, length));
   let remaining = size - counts.reduce((sum, count) => sum + count, 0);
-  assert(remaining >= 0, "the minimum counts must not exceed the number of slots");
+  assert(
+    remaining >= 0,
+    "the nodes' minimum slot counts must not exceed the total number of slots",
+  );
   // Costs are convex, so adding the cheapest slot first is optimal.
   for (; remaining > 0; remaining--) {
     let best = NO_NODE;
@@ -172,7 +175,7 @@ function computeMinPairs(
       best = i;
       bestCost = addedCost;
     }
-    assert(best !== NO_NODE, "the maximum counts must cover all slots");
+    assert(best !== NO_NODE, "the nodes' maximum slot counts must cover all slots");
     counts[best] = counts[best]! + 1;
     costs[best] = costs[best]! + bestCost;
   }

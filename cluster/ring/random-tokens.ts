@@ -311,7 +311,7 @@ function splitBestRanges(
       bestToken = cut.token;
       bestGain = cut.gain;
     }
-    assert(best >= 0, "at least one range must be wide enough to split");
+    assert(best >= 0, "at least one token range must be wide enough to split");
     circle.insert(best, bestToken, node);
     taken.add(bestToken);
   }
