@@ -35,8 +35,8 @@ export const OPENED = "opened";
 
 /**
  * A store that a separate writer process left in `dir`. `what` describes the fault. After a kill,
- * `acknowledged` is the number of the last acknowledged write; after injected I/O errors, the other
- * variant lists the values that each key may hold.
+ * `acknowledged` is the number of the last acknowledged write; after injected I/O errors,
+ * `faultyCycle` lists the values that each key may hold.
  */
 export type StoreAfterFault = { readonly dir: string; readonly what: string } & (
   | { readonly acknowledged: number }

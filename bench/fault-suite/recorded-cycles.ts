@@ -80,7 +80,7 @@ export class RecordedCycles {
     const files = extractStoreFiles(
       computeFilesAfterKill([...toCreationEvents(first.files), ...events.slice(0, end)]),
     );
-    const what = `${first.what}, and again at call ${end} of ${events.length} of the recovery`;
+    const what = `${first.what}, and again at system call ${end} of ${events.length} in recovery`;
     return { ...first, files, what };
   }
 
@@ -113,7 +113,7 @@ export class RecordedCycles {
       events,
       write,
       at:
-        `call ${end} of ${this.#events.length}, write ${write} was ` +
+        `system call ${end} of ${this.#events.length}, write ${write} was ` +
         `${mark === "sure" ? "durable" : mark}`,
     };
   }

@@ -46,12 +46,13 @@ export interface Call {
 
 /** Returns the reason why strace cannot be used on this machine, or undefined if it can. */
 export function findStraceProblem(): string | undefined {
-  if (process.platform !== "linux") return "it needs strace, which is only available on Linux";
+  if (process.platform !== "linux")
+    return "this fault needs strace, which is only available on Linux";
   const inject = "inject=getpid:error=EIO:when=1..2";
   const args = [...STRACE.slice(1), "-o", "/dev/null", "-e", "trace=getpid", "-e", inject, "true"];
   const { error, status, stderr } = spawnSync("strace", args, { encoding: "utf8" });
   if (error !== undefined)
-    return "it needs strace to trace the engine's system calls; install strace";
+    return "this fault needs strace to trace the engine's system calls; install strace";
   return status === 0
     ? undefined
     : `strace does not work on this machine: ${stderr.trim().split("\n")[0]}`;

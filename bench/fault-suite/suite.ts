@@ -223,7 +223,8 @@ class EngineFaultRunner {
     else if (notTried !== undefined) notes.unshift(`not tried: ${notTried}`);
     else if (skipped > 0)
       notes.unshift("no cases: each would be indistinguishable from an intact store");
-    else if (possible === 0) notes.unshift("no cases: no file of the store is large enough");
+    else if (possible === 0)
+      notes.unshift("no cases: no file of the store is large enough for this fault");
     return notes.filter((note) => note !== undefined).join("; ");
   }
 

@@ -58,7 +58,7 @@ export async function requirePortRange(first: number, count: number): Promise<nu
   const why =
     taken.length === 0
       ? `the highest port is ${PORT_MAX}`
-      : `these are in use: ${taken.join(", ")}`;
+      : `these ports are in use: ${taken.join(", ")}`;
   const advice = "choose another first port, or omit it to use the next free ports";
   const what = `the cluster requires ports ${first} to ${first + count - 1}`;
   throw new ClusterError("CLUSTER_SETTINGS", `${what}, but ${why}; ${advice}`);

@@ -144,7 +144,7 @@ const NODES = ["a", "b", "c", "d", "e"];
 export async function createSimulationBenchmarks(): Promise<MicroBenchmark[]> {
   return [
     {
-      name: "run an event, with 1,000 queued",
+      name: "run a simulated event, with 1,000 events queued",
       operations: EVENTS,
       async run() {
         const scheduler = new Scheduler(new Random(1));
@@ -157,7 +157,7 @@ export async function createSimulationBenchmarks(): Promise<MicroBenchmark[]> {
       },
     },
     {
-      name: "deliver a traced datagram among five nodes",
+      name: "deliver and log a simulated message (5 nodes)",
       operations: EVENTS,
       async run() {
         const random = new Random(1);

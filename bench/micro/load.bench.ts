@@ -57,7 +57,7 @@ export async function createHistogramBenchmarks(): Promise<MicroBenchmark[]> {
   const recorder = new Recorder(options);
   return [
     {
-      name: "record a value",
+      name: "record a value in a histogram",
       operations: RECORDINGS,
       run() {
         for (let i = 0; i < RECORDINGS; i++) histogram.record(values[i]!);

@@ -169,16 +169,16 @@ async function measure(name: string, dir: string) {
 async function main(engines: readonly string[]): Promise<void> {
   const dir = mkdtempSync(path.join(tmpdir(), "ringbench-threads-"));
   const formatCells = (texts: readonly unknown[]) =>
-    texts.map((text) => `${text}`.padStart(14)).join("");
+    texts.map((text, column) => `${text}`.padStart(column < 4 ? 14 : 21)).join("");
   console.log(
     formatCells([
       "",
       "CPU/op 1 thr.",
       "2 threads",
       "2 processes",
-      "thread gain",
-      "process gain",
-      "gain vs loop",
+      "2-thread speedup",
+      "2-process speedup",
+      "engine/loop speedup",
     ]),
   );
   try {

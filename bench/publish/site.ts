@@ -85,7 +85,7 @@ export function findPublishedFileProblems(file: string, { result, isSealed }: Pu
     ...(isSealed ? [] : ["checksum mismatch: the file was modified after `publish` wrote it"]),
     ...(!isInSite || path.basename(file) === `${address}.json`
       ? []
-      : [`the file must be named after its address: ${address}.json`]),
+      : [`the file must be named after the result's ID: ${address}.json`]),
   ];
 }
 
@@ -355,8 +355,9 @@ export class Site {
 }
 
 /**
- * Returns a cache key for everything that the pages show about a result: its file, notice, repeats
- * and copies.
+ * Returns a cache key for everything that the pages show about a result: its file, its notice, the
+ * results that reproduce it (`repeatedBy`), and the result from which it copied rows, if any
+ * (`copies`).
  */
 function computePageKey(
   { address, notice, repeatedBy, copies }: ListedResult,

@@ -117,5 +117,5 @@ function findOrderContradictions(choice: Choice, samples: Rates): string[] {
   });
   return stored === expected
     ? found
-    : [...found, `it names ${stored}, but its rows give ${expected}`];
+    : [...found, `it recommends ${stored}, but its rows support ${expected}`];
 }

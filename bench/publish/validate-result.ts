@@ -65,9 +65,12 @@ function describeRow({ engine, benchmark, run }: Row): string {
 function checkRow(row: Row): string[] {
   const { operations, succeeded, errors, elapsedNs, opsPerSec, settled, stats } = row;
   const found: string[] = row.invalid ? [`${row.failure}; measure it again`] : [];
-  if (errors > operations) found.push(`it has ${errors} errors in ${operations} operations`);
+  if (errors > operations) found.push(`the row has ${errors} errors in ${operations} operations`);
   else if (succeeded !== undefined && succeeded !== operations - errors) {
-    found.push(`${succeeded} succeeded, but it has ${operations} operations and ${errors} errors`);
+    found.push(
+      `${succeeded} operations succeeded, but the row has ` +
+        `${operations} operations and ${errors} errors`,
+    );
   }
   const checkRate = (name: string, stored: number, ns: number): void => {
     // External programs print their elapsed time with few digits, so the tolerance is wider.
@@ -119,7 +122,7 @@ function checkOperations(row: Row): string[] {
       const recorded = decodeHistogram(encoded, `${describeRow(row)}, ${name}`).summary();
       return checkLatency(name, stored, recorded);
     });
-    const wrong = `${operation} has ${count} operations, but ${returned} outcomes`;
+    const wrong = `${operation} has ${count} operations, but ${returned} return codes`;
     return isCounted ? latencyProblems : [wrong, ...latencyProblems];
   });
 }
@@ -271,11 +274,12 @@ export function findResultGaps(result: Result, publisher: Publisher | undefined)
  * hides such a reason, `run` still rejects the experiment.
  */
 export function findRepeatBlocker({ experiment, modules = [], rows }: Result): string | undefined {
-  if (experiment === undefined) return "it has no experiment";
-  if (modules.length > 0) return `it runs code: ${modules.map(({ path }) => path).join(", ")}`;
+  if (experiment === undefined) return "the result contains no experiment definition";
+  if (modules.length > 0)
+    return `the experiment runs custom modules: ${modules.map(({ path }) => path).join(", ")}`;
   const hasCommands = rows.some(({ faults = [] }) => faults.some(({ kind }) => kind === "command"));
   if (hasCommands || JSON.stringify(experiment).includes('"rival":'))
-    return "it runs external programs";
+    return "the experiment runs external programs";
   const isElsewhere = rows.some(({ target }) => target === "store" || target === "remote");
   return isElsewhere ? "it requires an external database" : undefined;
 }

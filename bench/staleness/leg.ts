@@ -101,7 +101,10 @@ export class TableLeg implements Leg {
    */
   constructor(quantiles: readonly number[], latenciesMs: readonly number[]) {
     const { length } = quantiles;
-    assert(length >= 2 && length === latenciesMs.length, "expected at least 2 complete rows");
+    assert(
+      length >= 2 && length === latenciesMs.length,
+      "a latency table needs at least 2 quantiles, each with a latency",
+    );
     assert(quantiles[0] === 0 && quantiles[length - 1] === 1, "quantiles must range from 0 to 1");
     this.#quantiles = Float64Array.from(quantiles);
     this.#latenciesMs = Float64Array.from(latenciesMs);

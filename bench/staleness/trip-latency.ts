@@ -134,7 +134,10 @@ export function findThresholdCrossing(
     low = high;
     atLow = atHigh;
     high *= 4;
-    assert(high < Number.MAX_VALUE / 4, "the function never reaches the bound");
+    assert(
+      high < Number.MAX_VALUE / 4,
+      "cannot find the quantile: the tail probability never falls to the requested value",
+    );
     atHigh = excess(high);
   }
   let steps = 0;

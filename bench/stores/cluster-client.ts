@@ -24,6 +24,7 @@ const READ_ALL_REPLICAS: ReadOptions = {
 export type ClusterRequestSettings = Pick<MeasuredCluster, "read" | "write" | "fanOut" | "repair">;
 
 export class ClusterStoreClient implements StoreClient {
+  /** Whether writes must carry the causal context of an earlier read. */
   readonly wantsContext: boolean;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
   readonly #client: ClusterClient;

@@ -130,6 +130,7 @@ async function openCluster(
         liveness: ALL_UP,
         dir: path.join(dir, id),
         openEngine: getNodeEngineOpener(id),
+        // Collects the errors of the node's background tasks; the first one ends the run.
         watch: (work) => void work.catch((error: unknown) => failures.push(error)),
       });
       nodes.push(node);

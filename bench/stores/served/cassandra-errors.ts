@@ -53,6 +53,7 @@ export function translateCassandraError(error: unknown, address: string): unknow
     return createError("STORE_PASSWORD", `${firstLine}; ${PASSWORD_ADVICE}`);
   if (name === "OperationTimedOutError")
     return createError("STORE_TIMEOUT", "the request timed out");
+  // STORE_LOST: the connection was lost, so the operation may have been applied.
   if (isSocketError) return createError("STORE_LOST", "the connection was lost");
   if (name !== "ResponseError") return error;
   if (/LWT .* with tablets/.test(firstLine))

@@ -291,7 +291,9 @@ async function readServerInfo({
 const WRITE_RESULT: Found = { values: [], attempts: 1 };
 
 class CassandraClient implements StoreClient {
+  /** Writes do not need the causal context of an earlier read. */
   readonly wantsContext = false;
+  /** Records can be written with an expiry time. */
   readonly expires = true;
   readonly compareAndSet?: NonNullable<StoreClient["compareAndSet"]>;
   readonly codeOf = STORE_ERRORS.codeOf;

@@ -249,6 +249,7 @@ export const STORE_CASES: readonly StoreCase[] = [
         const expectOwner = async (what: string, wanted: string) => {
           expectSame(`owner() ${what}`, await store.owner(), wanted);
         };
+        // The owner "nobody" means that the space is unused.
         await expectOwner("of an empty space", "nobody");
         await expectRejection(
           "the error for reading an empty space",

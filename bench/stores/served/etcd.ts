@@ -558,7 +558,7 @@ const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
   [
     TOKEN_EXPIRED,
     "STORE_PASSWORD",
-    "the token expires immediately, so raise the TTL in etcd's --auth-token",
+    "the auth token expires immediately; raise the TTL in etcd's --auth-token",
   ],
   [/authentication failed|user name is empty|permission denied/, "STORE_PASSWORD", PASSWORD_ADVICE],
   [/not supported for learner/, "STORE_READ_ONLY", "use the address of a voting member"],

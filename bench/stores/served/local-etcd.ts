@@ -32,11 +32,11 @@ interface LocalEtcdOptions extends LocalOptions {
 export async function startLocalEtcd(
   dir: string,
   { members, ...options }: LocalEtcdOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: members }, (_, i) => `etcd-${i + 1}`);
   const groupOptions = { ...options, names, hasPeerPorts: true };
-  return startServers(dir, groupOptions, world, (deps) => new LocalEtcd(deps));
+  return startServers(dir, groupOptions, linkDeps, (deps) => new LocalEtcd(deps));
 }
 
 class LocalEtcd extends ServerGroup {
@@ -77,7 +77,7 @@ class LocalEtcd extends ServerGroup {
     for (;;) {
       const reachable = this.names.filter((member) => this.isReachable(member));
       if (!reachable.includes(name) || reachable.length <= this.names.length / 2) {
-        const reason = "it is not part of a connected majority of members";
+        const reason = "it is not connected to a majority of the members";
         throw new StoreError("STORE_UNREACHABLE", `cannot promote ${name}: ${reason}`);
       }
       const states = await Promise.all(reachable.map((member) => this.#fetchState(member)));

@@ -60,13 +60,13 @@ interface LocalPostgresOptions extends LocalOptions {
 export async function startLocalPostgres(
   dir: string,
   { replicas, durability, ...options }: LocalPostgresOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: 1 + replicas }, (_, i) => `postgres-${i + 1}`);
   const binDir = findBinDir();
-  const user = process.getuid?.() === 0 ? findUnprivilegedUser(dir, world) : undefined;
+  const user = process.getuid?.() === 0 ? findUnprivilegedUser(dir, linkDeps) : undefined;
   const syncs = durability === "group" || durability === "sync";
-  return startServers(dir, { ...options, names, hasPeerPorts: false }, world, (deps) => {
+  return startServers(dir, { ...options, names, hasPeerPorts: false }, linkDeps, (deps) => {
     return new LocalPostgres(deps, { binDir, user, syncs });
   });
 }

@@ -40,7 +40,7 @@ interface LocalClusterOptions extends LocalOptions {
 export function startLocalRedisCluster(
   dir: string,
   { nodes, replicas, durability = "os", ...options }: LocalClusterOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: nodes * (1 + replicas) }, (_, i) => `redis-${i + 1}`);
   const layout = `a cluster of ${nodes} primaries`;
@@ -51,7 +51,7 @@ export function startLocalRedisCluster(
     advertisesOneAddress: true,
     layout,
   };
-  return startServers(dir, groupOptions, world, (deps) => {
+  return startServers(dir, groupOptions, linkDeps, (deps) => {
     return new LocalRedisCluster(deps, nodes, REDIS_PERSISTENCE_ARGS[durability]);
   });
 }

@@ -39,10 +39,10 @@ interface LocalRedisOptions extends LocalOptions {
 export function startLocalRedis(
   dir: string,
   { replicas, durability = "os", ...options }: LocalRedisOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
 ): Promise<LocalServers> {
   const names = Array.from({ length: 1 + replicas }, (_, i) => `redis-${i + 1}`);
-  return startServers(dir, { ...options, names, hasPeerPorts: false }, world, (deps) => {
+  return startServers(dir, { ...options, names, hasPeerPorts: false }, linkDeps, (deps) => {
     return new LocalRedis(deps, REDIS_PERSISTENCE_ARGS[durability]);
   });
 }

@@ -105,7 +105,7 @@ export async function startServers<T extends ServerGroup>(
     memoryBytes,
     ...options
   }: ServerGroupOptions,
-  world: ServerLinkDeps,
+  linkDeps: ServerLinkDeps,
   createGroup: (deps: ServerGroupDeps) => T,
 ): Promise<T> {
   const { canCut = false, keeps = false } = options;
@@ -126,8 +126,8 @@ export async function startServers<T extends ServerGroup>(
     new Map(names.map((name, i) => [name, ports[i]!]));
   const ports = mapPortsByName(block.ports);
   const peerPorts = mapPortsByName(block.ports.slice(-names.length));
-  const processes = new ServerProcesses(folder.path, world.timer, memoryBytes);
-  const links = canCut && !advertisesOneAddress ? new ServerLinks(peerPorts, world) : undefined;
+  const processes = new ServerProcesses(folder.path, linkDeps.timer, memoryBytes);
+  const links = canCut && !advertisesOneAddress ? new ServerLinks(peerPorts, linkDeps) : undefined;
   const servers = createGroup({ folder, processes, block, ports, peerPorts, links, network });
   try {
     await servers.recover();

@@ -336,7 +336,7 @@ const FAILURES: readonly (readonly [RegExp, StoreErrorCode, string])[] = [
   [/^28000 no PostgreSQL user name/, "STORE_PASSWORD", PASSWORD_ADVICE],
   [/^28000/, "STORE_PASSWORD", HBA_ADVICE],
   [/^28P01|client password/, "STORE_PASSWORD", PASSWORD_ADVICE],
-  [/^42501/, "STORE_PASSWORD", "grant this user permission to create tables there"],
+  [/^42501/, "STORE_PASSWORD", "grant this user permission to create tables in the schema"],
   [/^25006/, "STORE_READ_ONLY", READ_ONLY_ADVICE],
   [/^(42P05|26000)/, "STORE_UNSUPPORTED", POOLER_ADVICE],
   [/^53100/, "STORE_FULL", "free up disk space on the server"],

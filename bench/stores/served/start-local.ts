@@ -29,7 +29,7 @@ export interface LocalKind {
   readonly start: (
     dir: string,
     options: LocalStoreOptions,
-    world: ServerLinkDeps,
+    linkDeps: ServerLinkDeps,
   ) => Promise<LocalServers>;
 }
 
@@ -59,7 +59,7 @@ export const LOCAL_KINDS = {
     nodes: { default: 1, max: REDIS_CLUSTER_SERVERS_MAX },
     replicasMax: 5,
     findIncompatibility: findRedisIncompatibility,
-    async start(dir, { durability, ...options }, world) {
+    async start(dir, { durability, ...options }, linkDeps) {
       const reason = findRedisIncompatibility(options);
       if (reason !== undefined) throw new StoreError("STORE_UNSUPPORTED", reason);
       // Redis has no sync per write: even `appendfsync always` syncs once for all writes of an
@@ -67,36 +67,36 @@ export const LOCAL_KINDS = {
       const level = durability === "sync" ? "group" : durability;
       if (options.nodes > 1) {
         const { startLocalRedisCluster } = await import("./local-redis-cluster.ts");
-        return startLocalRedisCluster(dir, { ...options, durability: level }, world);
+        return startLocalRedisCluster(dir, { ...options, durability: level }, linkDeps);
       }
       const { startLocalRedis } = await import("./local-redis.ts");
-      return startLocalRedis(dir, { ...options, durability: level }, world);
+      return startLocalRedis(dir, { ...options, durability: level }, linkDeps);
     },
   },
   etcd: {
     // The etcd maintainers advise against larger clusters.
     nodes: { default: 3, max: 7 },
     replicasMax: 0,
-    async start(dir, { nodes, ...options }, world) {
+    async start(dir, { nodes, ...options }, linkDeps) {
       const { startLocalEtcd } = await import("./local-etcd.ts");
-      return startLocalEtcd(dir, { ...options, members: nodes }, world);
+      return startLocalEtcd(dir, { ...options, members: nodes }, linkDeps);
     },
   },
   postgres: {
     nodes: { default: 1, max: 1 },
     replicasMax: 5,
-    async start(dir, options, world) {
+    async start(dir, options, linkDeps) {
       const { startLocalPostgres } = await import("./local-postgres.ts");
-      return startLocalPostgres(dir, options, world);
+      return startLocalPostgres(dir, options, linkDeps);
     },
   },
   cassandra: {
     nodes: { default: 3, max: 3 },
     replicasMax: 0,
     findIncompatibility: ({ canCut }) => (canCut === true ? findNamespaceProblem() : undefined),
-    async start(dir, options, world) {
+    async start(dir, options, linkDeps) {
       const { startLocalCassandra } = await import("./local-cassandra.ts");
-      return startLocalCassandra(dir, options, world);
+      return startLocalCassandra(dir, options, linkDeps);
     },
   },
 } as const satisfies Readonly<Record<string, LocalKind>>;
