@@ -91,7 +91,8 @@ export class Agent {
       if (isBusy) {
         call.write({
           kind: "failed",
-          message: "busy with another runner: wait until that run has finished",
+          message:
+            "busy with a benchmark from another runner: wait until that benchmark has finished",
         });
         call.end();
         return;

@@ -271,7 +271,7 @@ function combineProgress(own: Progress, finished: Float64Array): Progress {
 
 /** Creates the error for an engine that cannot be used from several threads. */
 export function createSingleThreadError(engine: string): EngineError {
-  const reason = "only one thread at a time can use it";
+  const reason = "only one thread at a time can use this engine";
   return new EngineError(
     "ENGINE_UNSUPPORTED",
     `engine ${engine}: ${reason}; remove --cores, or choose another engine`,

@@ -139,7 +139,8 @@ function checkLoadAverage({ loadAverage, cores }: MachineInfo): DoctorCheck {
   return createPoorCheck(
     "load average",
     `the machine was busy before the run: ${found}`,
-    "wait for it to fall, which takes a minute or two after other work ends; check with: uptime",
+    "wait for the load average to fall, which takes a minute or two " +
+      "after other work ends; check with: uptime",
   );
 }
 

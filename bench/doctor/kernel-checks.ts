@@ -54,7 +54,7 @@ function checkOtherProcesses(before: Sample, after: Sample): DoctorCheck {
     return createPoorCheck(
       name,
       `${found}, but they are not visible from here`,
-      "look for them outside the container",
+      "look for the busy processes outside the container",
     );
   }
   const ids = busiest.map(({ id }) => id).join(",");

@@ -161,7 +161,7 @@ export async function checkTimer(
   });
   if (signal.aborted) return createInterruptedCheck("timer");
   const { p50, p99 } = lateness.summary();
-  const found = `late by ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
+  const found = `timers fire late by ${formatNanoseconds(p50)}, p99 ${formatNanoseconds(p99)}`;
   if (p99 <= LATENESS_MAX_NS) return createGoodCheck("timer", found);
   return createPoorCheck(
     "timer",

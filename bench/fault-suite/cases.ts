@@ -45,7 +45,10 @@ interface RecorderOption {
 }
 
 interface PreparedStore {
-  /** The files as a kill after the last write leaves them. `clean` has them after a clean close. */
+  /**
+   * `killed` holds the files after a kill that follows the last write, and `clean` holds them after
+   * a clean close.
+   */
   readonly killed: Files;
   readonly clean: Files;
   /** The files at the end of the second write cycle. */

@@ -154,7 +154,7 @@ class Phase {
   readonly #notes: string[] = [];
   #loop: OperationLoop | undefined;
   #openLoop: OpenLoop | undefined;
-  /** Number of operations in a separate warm-up loop. */
+  /** Number of operations that a closed loop finished during its warm-up. */
   #warmupFinished = 0;
   #timeIsUp = false;
   #cancelHeartbeat: (() => void) | undefined;

@@ -299,8 +299,8 @@ export function computeAvailability(
 }
 
 /**
- * The operations that write. A read-modify-write is included because its write is also counted as
- * an UPDATE.
+ * The operations that write. A read-modify-write needs no entry, because its write is also counted
+ * as an UPDATE.
  */
 export const WRITE_OPERATION_NAMES: readonly string[] = ["UPDATE", "INSERT", "DELETE"];
 

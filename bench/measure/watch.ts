@@ -29,7 +29,9 @@ type WatchedStore = Pick<Engine, "stats"> & Pick<NonEngineStore, "isElsewhere">;
 
 /** The state of a running measurement, as passed to an observer. */
 export interface LiveState {
-  /** Progress with the rate since the previous state. */
+  /**
+   * The progress of the row. Its rate covers only the time since the previous state was reported.
+   */
   readonly progress: Progress;
   /** Mean rate since the start of the row. */
   readonly meanOpsPerSec: number;

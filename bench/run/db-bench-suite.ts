@@ -14,7 +14,8 @@ import { markFoundKeys } from "./found-keys.ts";
 import type { Suite, SuiteSettings } from "./suite.ts";
 
 /**
- * Distance between the seeds of benchmarks, so that runs with neighbouring seeds share no streams.
+ * Distance between the seeds of benchmarks, so that runs with neighbouring seeds share no random
+ * number streams.
  */
 const SEED_STEP = 1_000_003;
 

@@ -22,8 +22,8 @@ interface TargetSpeed {
 }
 
 /**
- * `process` is a cluster in this process, `processes` has one per node, `store` is another
- * database.
+ * The speed of each target. `process` is a cluster inside this process, `processes` is a cluster
+ * with one process per node, and `store` is an external database.
  */
 const TARGET_SPEEDS: Readonly<Record<Exclude<TargetKind, "computed">, TargetSpeed>> = {
   engine: { opsPerSec: 150_000, startMs: 400 },

@@ -101,7 +101,8 @@ export class Resume {
   #close(): void {
     const { journal, out } = this.#open;
     try {
-      // Without the journal, the partial result of a first run would block the directory.
+      // Keep the journal if a partial result was saved, even if the journal has no rows: without
+      // it, the next command would refuse to write to the directory.
       const hasResult = nodeFileSystem.existsSync(path.join(out, "result.json"));
       const isNeeded = !this.#isFinished && (hasResult || journal.listRows().length > 0);
       if (this.#isTemporary && !isNeeded) journal.remove(nodeFileSystem);

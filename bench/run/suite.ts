@@ -162,7 +162,8 @@ export interface ExternalStore extends ComparedStore {
   findUnsupportedReason(settings: RunSettings): string | undefined;
 }
 
-// The capabilities that workloads require of a store, which are checked before loading
+// The rest of this file inspects workloads before loading, to find the capabilities that they
+// require of a store.
 
 /** Cache of workloads that are only inspected and never run, keyed by the benchmark list. */
 const sampleWorkloads = new WeakMap<readonly string[], Map<string, Workload>>();

@@ -106,7 +106,9 @@ function renderObservedAnomalies(rows: readonly Row[]): Markup | undefined {
   const lostWrites = sum(({ staleness }) => staleness?.gone);
   const stale = sum(({ staleness }) => staleness?.staleReads);
   const seen = [
-    ...(lostWrites > 0 ? [`${formatCount(lostWrites)} lost in these runs`] : []),
+    ...(lostWrites > 0
+      ? [`${formatCount(lostWrites)} acknowledged writes lost in these runs`]
+      : []),
     ...(stale > 0 ? [`${formatCount(stale)} stale reads`] : []),
   ];
   return seen.length === 0 ? undefined : html`<small class="range">${seen.join(", ")}</small>`;

@@ -145,7 +145,7 @@ function countRuns(set: ComparisonSet): number {
 
 function formatBarsCaption(set: ComparisonSet): string {
   const better = set.open ? "Shorter is better." : "Longer is better.";
-  const range = "the line through the end of a bar spans the lowest to the highest run";
+  const range = "the line through the end of a bar spans the min–max range of the runs";
   return countRuns(set) > 1
     ? `Median over the runs; ${range}. ${better}${describeHarnessBaseline(set)}`
     : `One run each, so run-to-run variation is unknown. ${better}${describeHarnessBaseline(set)}`;

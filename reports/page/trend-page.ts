@@ -27,7 +27,7 @@ export function renderTrendPage(verdict: string, trends: readonly MetricTrend[])
 ${renderPageHeader(title, undefined)}
 <div class="verdict" id="verdict"><p>${verdict}</p></div>
 <section id="trends"><h2>Median of each result's runs</h2>
-<p class="legend-text">Dashed: the mean of each level. Diamond: the first result on a new level.</p>
+<p class="legend-text">Dashed: the mean between change points. Diamond: a change point.</p>
 <div class="charts">${chartMarkup}</div></section>
 </main>`;
   return renderHtmlPage(title, body, charts);

@@ -92,7 +92,7 @@ machine. A lead applies only to that machine. A leader is grey if a newer versio
 measured.</p>${more}
 <section>${table}
 </section>`;
-  return renderSitePage(site, { title: "Which store leads?", rootPath: "", body });
+  return renderSitePage(site, { title: "Which store performs best?", rootPath: "", body });
 }
 
 function renderLeaderboardRow(

@@ -128,7 +128,7 @@ function renderRankingTable(
   const rows = stores.map((each) => {
     const { name, store, version, median, min, max, count, p99Ns, problem } = each;
     const marks = [
-      ...(leaders.includes(name) ? [leaders.length === 1 ? "first" : "may be first"] : []),
+      ...(leaders.includes(name) ? [leaders.length === 1 ? "first" : "may rank first"] : []),
       ...(problem === undefined ? [] : [problem]),
       ...(makerOf.includes(store) ? ["measured by its developer"] : []),
     ];

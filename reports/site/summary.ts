@@ -291,8 +291,8 @@ function describeChoiceLead(
   }
   if (leaders.length > 1) return { leaders, sure: EQUIVALENT, text };
   const [next] = pairs.filter(({ faster }) => faster === best).sort((a, b) => a.ratio - b.ratio);
-  // A label differs from the engine's name if it ran at another durability level; omit the ratio
-  // then.
+  // An engine's label differs from its name if it ran at a durability level other than the
+  // requested one. The speed ratio is then not meaningful, and is omitted.
   const isRunnerUpComparable =
     next !== undefined && formatEngineLabel(next.slower, rows) === next.slower;
   if (!isRunnerUpComparable || formatEngineLabel(best, rows) !== best)

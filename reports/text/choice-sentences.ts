@@ -242,7 +242,9 @@ export function listChoiceReasons(choice: Choice): string[] {
       ...(compactionLeftBytes === undefined
         ? []
         : [describePendingCompaction(compactionLeftBytes)]),
-      ...(unsteady.length === 0 ? [] : [`had not stabilised: ${unsteady.join(", ")}`]),
+      ...(unsteady.length === 0
+        ? []
+        : [`these metrics had not stabilised: ${unsteady.join(", ")}`]),
     ];
     return reasons.length === 0
       ? []

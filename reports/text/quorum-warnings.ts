@@ -76,8 +76,9 @@ function warnOfPrediction({ name, row }: NamedRow): string | undefined {
   const measured = formatDigits((100 * staleness.staleReads) / staleness.reads);
   const predicted = formatDigits(100 * staleness.predicted!.staleFraction);
   return (
-    `For ${name} the measurement is far from the prediction: ${measured} % of the reads were ` +
-    `stale, and ${predicted} % were predicted. The higher value is used.`
+    `For ${name} the measurement is far from the prediction: ${measured} % of ` +
+    `the reads were stale, and ${predicted} % were predicted. The higher ` +
+    "percentage is used to evaluate this setting."
   );
 }
 
@@ -107,8 +108,8 @@ function describePacedRuns(runs: readonly NamedRow[]): string | undefined {
     ? " A long run at full speed may have a higher fraction of stale reads."
     : "";
   return (
-    `To span ${ROUND_TRIPS_MIN} round trips, staleness was also measured with ` +
-    `${joinAlternatives(clients)} clients that pause ${joinAlternatives(pauses)} between ` +
-    `operations. The worse result is used.${limit}`
+    `To make the runs last ${ROUND_TRIPS_MIN} round trips between distant replicas, ` +
+    `staleness was also measured with ${joinAlternatives(clients)} clients that pause ` +
+    `${joinAlternatives(pauses)} between operations. The worse result is used.${limit}`
   );
 }

@@ -6,7 +6,8 @@ import { isExternalDatabase, shortenStoreNames } from "./store-names.ts";
 
 /**
  * Returns a function that gives each run of the result a unique name: its engine, benchmark and run
- * number, plus the experiment settings that distinguish runs for which these are equal.
+ * number. If several runs would get the same name, the experiment settings in which they differ are
+ * appended.
  */
 export function createRunNamer(result: Result): (row: Row) => string {
   const subjects = shortenStoreNames(listReportSubjects([result], [""]));

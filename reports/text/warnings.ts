@@ -184,7 +184,10 @@ function warnOfUnsteadyRuns(result: Result, rowName: RowName): string[] {
     .slice(0, NAMED_MAX)
     .map((row) => `${rowName(row)} (${row.unsteady!.join(", ")})`);
   const more = rows.length > NAMED_MAX ? `, and ${rows.length - NAMED_MAX} more` : "";
-  return [`Had not stabilised by the end: ${named.join(", ")}${more}. Longer runs may differ.`];
+  return [
+    `Some metrics had not stabilised by the end of these runs: ${named.join(", ")}${more}. ` +
+      "Longer runs may give different results.",
+  ];
 }
 
 /** With fewer flushed memtables, hardly any compaction happens under any policy. */

@@ -26,8 +26,9 @@ const WRITTEN_BYTES_MIN = 4096;
 
 export class Slicer {
   /**
-   * Reference clocks that bound `time`: `lower` stops just before it and starts just after it, and
-   * `upper` does the opposite.
+   * Reference clocks that give a lower and an upper bound for the time measured by `time`. `lower`
+   * stops just before `time` pauses and starts just after it resumes, and `upper` does the
+   * opposite.
    */
   readonly #reference = { lower: new StoppableClock(), upper: new StoppableClock() };
   /** The measurement's clock and timer, which are paused between slices. */
