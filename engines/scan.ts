@@ -109,7 +109,7 @@ export class FlatChunk implements ScanChunk {
     assert(i >= 0 && i < this.#count, "record index is out of range for the chunk");
     const start = this.#ends[i * 2]!;
     const end = this.#ends[i * 2 + 1]!;
-    assert(start <= end, "I1: a value ends after it starts");
+    assert(start <= end, "I1: a value must not end before it starts");
     return new Uint8Array(this.#arrayBuffer, start, end - start);
   }
 

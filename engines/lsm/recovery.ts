@@ -67,7 +67,10 @@ export function formatLogName(id: number): string {
   return `${String(id).padStart(6, "0")}.log`;
 }
 
-/** Closes all files and throws EngineError on failure. `imageBytes` is the memtable size limit. */
+/**
+ * Recovers the store. On failure, closes all files and throws EngineError. `imageBytes` is the
+ * memtable size limit.
+ */
 export function recoverStore(options: EngineOptions, imageBytes: number): RecoveredStore {
   const listed = readListedFiles(options, (name) => parseFileId(name) !== undefined);
   const opened: File[] = [];

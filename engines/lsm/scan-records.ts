@@ -19,7 +19,10 @@ import type { EntryRun } from "./block.ts";
 const INDIVIDUAL_COPIES_MAX = 3;
 /** Larger blocks are never copied in full, because a scan may need only a small part of them. */
 const COPIED_BLOCK_BYTES_MAX = 16 * 1024;
-/** Growing the buffer is expensive for a scan of a few dozen records, so one step must suffice. */
+/**
+ * The growth factor of the buffer. Growing is expensive for a scan of a few dozen records, so one
+ * step must suffice.
+ */
 const GROWTH = 4;
 const GROWN_BYTES_MIN = 32 * 1024;
 const OFFSETS_GROWTH = 16;
@@ -166,14 +169,17 @@ export class ScanRecords implements ScanChunk {
     this.#add(run.copyOffset + start, length);
   }
 
-  /** Adds the current key with a value that is not stored in a run. */
+  /** Adds the current key with a value that is not stored in an `EntryRun`. */
   pushValue(bytes: Uint8Array, start: number, length: number): void {
     this.#add(this.#copy(bytes, start, length), length);
   }
 
   /** Removes the last record; its key remains the current key. */
   pop(): void {
-    assert(this.count > 0 && this.#hasRecord, "I1: the record to remove must have the current key");
+    assert(
+      this.count > 0 && this.#hasRecord,
+      "I1: the record removed from a scan chunk must have the current key",
+    );
     this.count--;
     const base = WORDS_PER_RECORD * this.count;
     this.byteLength -= this.#currentLength + this.#offsets[base + 3]!;

@@ -134,7 +134,7 @@ interface CursorDeps {
   readonly openSources: (reverse: boolean, start: Bound | undefined) => EntrySource[];
   /** The pool of buffers for decoded entries (`EntryRun`). Finished sources return theirs to it. */
   readonly runs: RunPool;
-  /** Returns a reader of large values. */
+  /** Returns a reader of large values, which are stored in separate value files. */
   readonly openValues: (reverse: boolean) => ValueReader;
   readonly assertOpen: () => void;
   readonly oldestSnapshot: () => number;
@@ -308,7 +308,7 @@ class LsmCursor implements Cursor {
       merged.advance();
       assert(
         !isPushed || chunk.count > 0,
-        "I2: the most recently pushed version must be in the chunk",
+        "I2: the record that a reverse scan added last must be in the current chunk",
       );
     }
   }

@@ -73,8 +73,8 @@ function computeUpperLevelsPercent(sizeRatio: number): number {
 }
 
 /**
- * Returns a limit at which writers only just begin to slow down (back-pressure.ts) when all levels
- * are full.
+ * Returns the default `spacePercentMax`: a limit at which writers only just begin to slow down
+ * (back-pressure.ts) when all levels are full.
  */
 function computeDefaultSpacePercent({
   settings: { sizeRatio = SIZE_RATIO_DEFAULT },

@@ -482,7 +482,10 @@ export class BlockCache {
 
   /** Removes an item at the request of its owner, without calling `evict`. */
   remove(item: CachedItem<unknown>): void {
-    assert(this.#ring[item.ringIndex] === item, "I4: an item to remove must be in the ring");
+    assert(
+      this.#ring[item.ringIndex] === item,
+      "I4: an item must be in the block cache when it is removed",
+    );
     this.#ring[item.ringIndex] = undefined;
     this.#free.push(item.ringIndex);
     item.ringIndex = -1;

@@ -25,7 +25,8 @@ export class ValueFiles {
   }
 
   /**
-   * Takes a reference to each file, opening it if needed. If this throws, no reference is taken.
+   * Takes a reference to each value file in `uses`, opening it if needed. If this throws, no
+   * reference is taken.
    */
   hold(uses: readonly ValueUse[]): void {
     const held: ValueUse[] = [];

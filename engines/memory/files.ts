@@ -224,7 +224,7 @@ export class FileTable {
 
   get(number: number): StoreFile {
     const file = this.#files[number];
-    assert(file !== undefined, "I3: a referenced file number must be in use");
+    assert(file !== undefined, "I3: a referenced file number must belong to an open file");
     return file;
   }
 

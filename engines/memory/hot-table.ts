@@ -241,7 +241,7 @@ export class HotTable {
     }
     assert(
       Math.max(low.count, high.count) < TABLE_SLOTS,
-      "I2: both tables must have a free slot after a split",
+      "I2: both hash tables must have a free slot after a split",
     );
   }
 }
@@ -265,7 +265,7 @@ function findSlot(slots: Uint32Array, hash: number, address: number): number {
   const mask = slots.length - 1;
   let at = (hash << 1) & mask;
   while (slots[at + 1] !== address) {
-    assert(slots[at + 1] !== 0, "I1: every record in memory must have a slot");
+    assert(slots[at + 1] !== 0, "I1: every record in memory must have a hash table slot");
     at = (at + 2) & mask;
   }
   return at;

@@ -44,7 +44,10 @@ const RECORD_FRACTION_MAX = 1 / 8;
 /** The minimum frequency at which a value is kept, for the small and the main queue. */
 const KEPT_FREQUENCY: readonly number[] = [2, 1];
 const CREDIT_PAGES_MAX = 8;
-/** The maximum number of pages cleaned per new page: twice the rate at which dead bytes arise. */
+/**
+ * The maximum number of pages cleaned per new page, so that cleaning is twice as fast as dead bytes
+ * arise.
+ */
 const CLEANED_PAGES_MAX = 2;
 
 export type HotUpdate = HotPageUpdate | HotTableUpdate;
@@ -207,7 +210,7 @@ export class HotValues {
 
   #clean(): void {
     const page = this.#findPageToClean();
-    assert(page !== undefined, "cleaning requires a page with dead records");
+    assert(page !== undefined, "cleaning the value cache requires a page with dead records");
     const { pages } = this.records;
     pages.unlink(page);
     for (let address = this.records.first(page); address !== 0; ) {
@@ -226,7 +229,10 @@ export class HotValues {
     const smallIsFull = pages.queueBytes(Queue.small) > this.#budgetBytes * SMALL_QUEUE_FRACTION;
     const queue = smallIsFull || pages.oldest(Queue.main) === undefined ? Queue.small : Queue.main;
     const page = pages.oldest(queue);
-    assert(page !== undefined, "a queue must have a page to evict when the budget is exceeded");
+    assert(
+      page !== undefined,
+      "the value cache must have a page to evict when it exceeds its memory budget",
+    );
     pages.unlink(page);
     const keptFrequency = this.#computeKeptFrequency(page, KEPT_FREQUENCY[queue]!);
     for (let address = this.records.first(page); address !== 0; ) {
@@ -362,7 +368,10 @@ export class ValuePool {
     const target = this.#words;
     const at = this.#next;
     this.#next = at + count;
-    assert(this.#next <= target.length, "I3: a copy must fit in the unused part of the pool");
+    assert(
+      this.#next <= target.length,
+      "I3: a copied value must fit in the unused part of the pooled buffer",
+    );
     for (let i = 0; i < count; i++) target[at + i] = words[start + i]!;
     return new Uint8Array(this.#buffer, at * 4, lengthBytes);
   }

@@ -360,7 +360,9 @@ export abstract class NativeEngine {
   }
 }
 
-/** Whether writers share commits: at `group`, and at `os` with `writeGrouping: "tick"`. */
+/**
+ * Whether writers share commits: at `group` durability, and at `os` with `writeGrouping: "tick"`.
+ */
 export function sharesCommits(options: EngineOptions): boolean {
   if (options.durability === "group") return true;
   return options.durability === "os" && options.writeGrouping === "tick";

@@ -335,7 +335,10 @@ class SqliteEngine extends GatheringEngine implements Engine {
     this.fileSystem.syncDirSync(this.dataDir);
   }
 
-  /** Called at the first flush; from then on, SQLite's checkpoints must sync. */
+  /**
+   * Called at the first flush. From then on, SQLite's checkpoints must sync, so that a power loss
+   * cannot destroy flushed data.
+   */
   protected override onGuarded(): void {
     this.#database.exec(SYNCED_CHECKPOINTS);
   }

@@ -1,5 +1,5 @@
 // Engine `null` stores nothing, and returns the same value immediately for every read. It measures
-// the overhead of the harness, which is an upper bound on the performance of any engine.
+// the overhead of the harness, so its throughput is an upper bound for any engine.
 //
 // It uses no files, so it takes no lock and all durability levels behave the same. All reads return
 // the same array, which callers must not modify; this is an exception to rule R3 in

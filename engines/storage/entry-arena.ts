@@ -137,7 +137,7 @@ export class EntryArena implements KeySource {
     const to = (unit + keyUnit) << 2;
     copyBytes(bytes, start, length, page, to);
     this.#nextUnit = unit + units;
-    assert(this.#nextUnit <= PAGE_UNITS, "I2: an entry ends in the page where it starts");
+    assert(this.#nextUnit <= PAGE_UNITS, "I2: an index entry must not span two pages");
     return pageNumber * PAGE_UNITS + unit;
   }
 
@@ -154,7 +154,7 @@ export class EntryArena implements KeySource {
   }
 
   set(id: number, a: number, b: number, c: number): void {
-    assert(a <= WORD_A_MAX, "I3: word a has 24 bits");
+    assert(a <= WORD_A_MAX, "I3: field `a` of an index entry must fit in 24 bits");
     const page = this.#words[id >>> PAGE_BITS]!;
     const at = id & PAGE_MASK;
     const isShared = this.#publish !== undefined;
@@ -253,7 +253,7 @@ export class EntryArena implements KeySource {
     const ids = new Uint32Array(count);
     let filled = 0;
     for (const id of this.ids()) ids[filled++] = id;
-    assert(filled === count, "the given count must equal the number of entries");
+    assert(filled === count, "the given count must equal the number of index entries");
     return ids;
   }
 
@@ -269,7 +269,7 @@ export class EntryArena implements KeySource {
       this.#setPage(0, words);
       return;
     }
-    assert(this.#bytes.length < PAGES_MAX, "I1: more than 16 GiB of keys");
+    assert(this.#bytes.length < PAGES_MAX, "I1: the index cannot hold more than 16 GiB of keys");
     if (this.#bytes.length > 0) this.#pageEnds.push(this.#nextUnit);
     const number = this.#bytes.length;
     const words = new Uint32Array(PAGE_UNITS);

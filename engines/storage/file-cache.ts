@@ -134,7 +134,7 @@ class CachedFile implements File {
   }
 
   evict(): void {
-    assert(!this.isPinned, "I1: a file that is in use keeps its descriptor");
+    assert(!this.isPinned, "I1: a file that is in use must not be evicted from the file cache");
     const file = this.#file!;
     try {
       if (this.#state === "dirty") this.syncSync();

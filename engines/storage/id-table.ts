@@ -24,7 +24,7 @@ export class IdTable {
   }
 
   set(id: number, value: number): void {
-    assert(id > 0, "I1: id 0 is not a key");
+    assert(id > 0, "I1: id 0 is reserved for free slots");
     if (this.#count * 8 >= this.#slots.length * 3) this.#grow();
     const mask = this.#slots.length - 1;
     let at = findFirstSlot(id, mask);

@@ -174,7 +174,7 @@ export class IndexCursor implements Cursor {
     this.#changesSeen = order.changes;
     if (this.#lastId === 0) this.#position = this.#seekToStart();
     else this.#position = order.seek(versions.index.entries.keyView(this.#lastId), !this.#reverse);
-    assert(this.#deps.snapshot.open, "I1: a cursor's snapshot is open while it is read");
+    assert(this.#deps.snapshot.open, "I1: a cursor's snapshot must be open while it is read");
   }
 
   /** Returns the next id within the bounds, or 0. */
@@ -183,7 +183,7 @@ export class IndexCursor implements Cursor {
     const entries = versions.index.entries;
     assert(
       order.changes === this.#changesSeen,
-      "I2: the ordered index does not change within a chunk",
+      "I2: the ordered index must not change while a scan chunk is read",
     );
     const id = this.#reverse ? order.backward(this.#position) : order.forward(this.#position);
     if (id === 0) return 0;

@@ -275,7 +275,7 @@ export class KeyIndex {
     table.count++;
     this.#size++;
     if (table.count > table.limit) this.#growOrSplit(table, hash);
-    assert(table.count < table.capacity, "I2: a table has a free slot");
+    assert(table.count < table.capacity, "I2: a hash table must always have a free slot");
   }
 
   #growOrSplit(table: Table, hash: number): void {
@@ -332,7 +332,10 @@ export class KeyIndex {
     const span = 1 << (this.#depth - depth);
     const first = (hash >>> (32 - table.depth)) * 2 * span;
     for (let i = 0; i < span; i++) {
-      assert(this.#directory[first + i] === table, "I3: a table's directory cells are adjacent");
+      assert(
+        this.#directory[first + i] === table,
+        "I3: a hash table's directory cells must be adjacent",
+      );
       this.#directory[first + i] = low;
       this.#directory[first + span + i] = high;
     }

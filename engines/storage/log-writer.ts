@@ -350,7 +350,7 @@ export class LogWriter {
 
   /** Starts one sync for all written groups. It never rejects: the groups get the error. */
   #startSync(): Promise<void> {
-    assert(this.#syncing === undefined, "I2: one sync at a time");
+    assert(this.#syncing === undefined, "I2: only one sync may run at a time");
     this.#markUnsynced();
     this.#syncing = this.#sync(this.#groups.takeWritten());
     return this.#syncing;
@@ -569,7 +569,7 @@ class CommitGroups {
     if (this.#open === undefined) return;
     this.#written.push(this.#open);
     this.#open = undefined;
-    assert(this.#written.length > 0, "a closed group is queued for acknowledgement");
+    assert(this.#written.length > 0, "a closed commit group must await acknowledgement");
   }
 
   /** Rejects the writers of the open group, whose records could not be written. */

@@ -330,7 +330,10 @@ const SQLITE_BUSY = 5;
  */
 type TryLock = (fd: number) => boolean;
 
-/** Undefined before the first lock; null if this machine does not support it. */
+/**
+ * Undefined before the first lock; null if this machine does not support open file description
+ * locks.
+ */
 let tryLock: TryLock | null | undefined;
 
 function loadTryLock(): TryLock | null {

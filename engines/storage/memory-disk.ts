@@ -157,7 +157,7 @@ export class MemoryDisk {
         offset -= bytes;
         return false;
       });
-      assert(target !== undefined, "the random offset falls within one of the files");
+      assert(target !== undefined, "the offset of a flipped bit must be within one of the files");
       target.file.flip(offset, bitIndex % 8);
       rotten.push({ file: target.name, offset, bit: bitIndex % 8 });
     }

@@ -125,7 +125,10 @@ export class MemoryFile {
     if (count === 0) return;
     this.#versions.splice(0, count);
     this.#firstVersion = version;
-    assert(this.#versions.length > 0, "I1: a file has at least one version");
+    assert(
+      this.#versions.length > 0,
+      "I1: a simulated file must keep at least one version of its content",
+    );
   }
 
   /**

@@ -83,7 +83,7 @@ export class MemoryNames {
   }
 
   create(filePath: string, file: MemoryFile): void {
-    assert(!this.#live.has(filePath), "a file is only created under an unused name");
+    assert(!this.#live.has(filePath), "a file must be created under an unused name");
     this.#change({ from: undefined, to: filePath, file });
   }
 
@@ -91,7 +91,7 @@ export class MemoryNames {
   rename(from: string, to: string): void {
     if (from === to) return;
     const file = this.#live.get(from);
-    assert(file !== undefined, "the source of a rename exists");
+    assert(file !== undefined, "a file must exist when it is renamed");
     this.#change({ from, to, file });
   }
 
@@ -178,7 +178,7 @@ export class MemoryNames {
 
   #addToFolder(name: string): void {
     const folder = this.#folders.get(path.dirname(name));
-    assert(folder !== undefined, "I3: the parent folder of an entry exists");
+    assert(folder !== undefined, "I3: the parent folder of a directory entry must exist");
     folder.add(path.basename(name));
   }
 
@@ -189,10 +189,7 @@ export class MemoryNames {
 
 function apply(names: Map<string, MemoryFile>, { from, to }: NameChange, file: MemoryFile): void {
   if (from !== undefined) {
-    assert(
-      names.get(from) === file,
-      "I1: the source of a change exists when the change is applied",
-    );
+    assert(names.get(from) === file, "I1: a file must exist when it is renamed or removed");
     names.delete(from);
   }
   if (to !== undefined) names.set(to, file);

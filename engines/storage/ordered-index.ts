@@ -139,7 +139,7 @@ export class OrderedIndex {
   forward(position: OrderedPosition): number {
     const leaf = this.#leaves[position.leaf];
     if (leaf === undefined) return 0;
-    assert(position.at < leaf.count, "I1: a position is inside its leaf");
+    assert(position.at < leaf.count, "I1: a cursor position must be inside its index leaf");
     const id = leaf.ids[position.at]!;
     if (++position.at === leaf.count) {
       position.leaf++;
@@ -180,6 +180,6 @@ export class OrderedIndex {
     right.ids.set(leaf.ids.subarray(half, leaf.count));
     leaf.count = half;
     this.#leaves.splice(at + 1, 0, right);
-    assert(leaf.count > 0 && right.count > 0, "I1: no leaf is empty");
+    assert(leaf.count > 0 && right.count > 0, "I1: an index leaf must not be empty after a split");
   }
 }

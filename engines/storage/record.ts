@@ -534,7 +534,7 @@ function mix(hash: number, word: number): number {
   return (Math.imul(hash, 5) + 0xe6546b64) | 0;
 }
 
-// Copies ranges of bytes between arrays, without a view for each.
+// Byte ranges are copied between arrays without creating a view for each range.
 
 /** For shorter ranges, a loop is faster than a call into the runtime. */
 const CALL_BYTES_MIN = 40;

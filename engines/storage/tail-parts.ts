@@ -31,7 +31,7 @@ export class TailParts {
     const parts = this.#byFile.get(part.fileId);
     assert(
       (parts?.at(-1)?.end ?? 0) <= part.start,
-      "I1: the parts of a file are added in ascending order",
+      "I1: the cached parts of a log file must be added in ascending order",
     );
     if (parts === undefined) this.#byFile.set(part.fileId, [part]);
     else parts.push(part);

@@ -112,7 +112,7 @@ export class VersionedIndex {
     while (this.#undoCount > 0) {
       const at = --this.#undoCount * UNDO_WORDS;
       const id = this.#undo[at]!;
-      assert(id !== 0, "I3: an undo entry has a valid id");
+      assert(id !== 0, "I3: an undo entry must have a valid key id");
       const oldA = this.#undo[at + 1]!;
       const oldB = this.#undo[at + 2]!;
       const oldC = this.#undo[at + 3]!;
@@ -135,7 +135,7 @@ export class VersionedIndex {
     this.b = entries.b(id);
     this.c = entries.c(id);
     if (snapshot === undefined || snapshot.version === this.#version) return;
-    assert(snapshot.open, "a snapshot is read only while it is open");
+    assert(snapshot.open, "a snapshot must be open while it is read");
     let entry = this.#newestHistoryEntry.get(id);
     while (entry >= 0 && this.#historyVersions[entry]! > snapshot.version) {
       const at = entry * HISTORY_WORDS;
@@ -156,7 +156,7 @@ export class VersionedIndex {
   rebuild(): void {
     assert(
       this.#snapshots.size === 0 && this.#undoCount === 0,
-      "I2: cannot renumber ids with open snapshots or uncommitted changes",
+      "I2: cannot rebuild the index with open snapshots or uncommitted changes",
     );
     this.index = this.index.rebuild();
     if (this.#publish !== undefined) this.index.share(this.#publish);
@@ -173,7 +173,7 @@ export class VersionedIndex {
     this.#history[at + 3] = entries.c(id);
     this.#historyVersions[entry] = this.#version;
     this.#newestHistoryEntry.set(id, entry);
-    assert(this.#version > 0, "I1: every change has a positive version");
+    assert(this.#version > 0, "I1: the index version must be positive after a change");
   }
 
   readonly #release = (snapshot: IndexSnapshot): void => {

@@ -69,7 +69,10 @@ interface WasmFunction {
   readonly code: Code;
 }
 
-/** Under a lower `ulimit -v`, the memories of a few dozen threads would exhaust address space. */
+/**
+ * Under a lower `ulimit -v`, the WebAssembly memories of a few dozen threads would exhaust the
+ * address space.
+ */
 const ADDRESS_SPACE_BYTES_MIN = 2 ** 40;
 
 /** Whether `ulimit -v` is so low that this process must conserve address space. */

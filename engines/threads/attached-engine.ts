@@ -33,13 +33,13 @@ function checkHandle({ process: id, thread }: EngineHandle): void {
   if (id !== process.pid) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "the handle belongs to another process: open the folder in this process instead",
+      "the engine handle belongs to another process: open the folder in this process instead",
     );
   }
   if (thread === threadId) {
     throw new EngineError(
       "ENGINE_OPTION",
-      "the handle belongs to this thread: use the engine directly instead of attaching",
+      "the engine handle belongs to this thread: use the engine directly instead of attaching",
     );
   }
 }

@@ -25,7 +25,9 @@ import { EngineError } from "../errors.ts";
 import { nodeFileSystem, systemClock, yieldToEventLoop } from "../storage/machine.ts";
 import { Mailbox } from "./mailbox.ts";
 
-/** Requests a channel to the shared engine whose number is `ringbenchEngine`. */
+/**
+ * Requests a channel to the shared engine whose id (`EngineHandle.number`) is `ringbenchEngine`.
+ */
 export interface AttachRequest {
   readonly ringbenchEngine: number;
   readonly port: MessagePort;
@@ -87,7 +89,10 @@ interface OwnedEngineOptions {
    * Called when the number of threads that use the engine changes. The count includes the owner.
    */
   readonly onThreads?: (threads: number) => void;
-  /** Called with the id of a part of the store that another thread reads frequently. */
+  /**
+   * Called with the id of a part of the store, such as a table, that another thread reads
+   * frequently.
+   */
   readonly onHot?: (part: number) => void;
   /** Replaces the function `writeEach` with a faster version that can prefetch the keys. */
   readonly writeEach?: (writes: WriteBatch) => MaybePromise<void>;

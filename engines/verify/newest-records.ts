@@ -30,7 +30,7 @@ export class NewestRecords {
 
   /** Adds a record. The lower rank is newer; within a rank, the higher sequence number is. */
   add({ key, value, sequence }: Entry, rank: number, mayBeStale: boolean): void {
-    assert(rank <= RANK_MAX, "the rank of a file fits in 22 bits");
+    assert(rank <= RANK_MAX, "the rank of a file (its position by age) must fit in 22 bits");
     const { entries } = this.#index;
     const id = this.#index.insert(key);
     if (entries.a(id) !== 0) {
