@@ -119,7 +119,8 @@ interface Slot {
   /** Undefined until the first tree is built. */
   tree: HashTree | undefined;
   /** The replacement tree, while it is being built. */
-  growing: HashTree | undefined /** Whether the slot is queued for a tree build. */;
+  growing: HashTree | undefined;
+  /** Whether the slot is queued for a tree build. */
   isWaiting: boolean;
   /** The number of writes to the partition since this ring was adopted. */
   puts: number;
