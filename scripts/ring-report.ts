@@ -126,7 +126,7 @@ function printChanges(): void {
     }),
   );
   const header = [
-    "change to 24 nodes",
+    "change to a ring of 24 nodes",
     "strategy",
     "moved",
     "minimum to move",

@@ -262,7 +262,7 @@ export class ClientRingUpdater {
 
   #send(node: NodeId): void {
     // An "ask" for epoch 0 requests whichever ring the node has; a client's ring is never newer
-    // than the nodes'. The node replies with a "tell" message.
+    // than the nodes'. The node replies with a "deliver" message.
     const { cluster } = this.#routes;
     const payload = encodeOwnershipMessage({ kind: "ask", cluster, founding: 0, epoch: 0 });
     this.#runtime.network.send(

@@ -309,7 +309,10 @@ export class RecordTable {
   readonly #pendingWrites = new Map<string, PendingWrite>();
   #isBroken = false;
 
-  /** Write errors are passed to `watch`, except for a full disk and errors fatal to the engine. */
+  /**
+   * Write errors are passed to `watch`, which stops the node, except for a full disk and errors
+   * fatal to the engine.
+   */
   constructor(engine: Engine, watch: (work: Promise<unknown>) => void, probes: NodeProbes) {
     this.#engine = engine;
     this.#watch = watch;

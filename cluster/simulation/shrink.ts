@@ -33,7 +33,10 @@ export function keepAll(plan: SeedPlan): PlanSubset {
 export function selectPlanSubset(plan: SeedPlan, kept: PlanSubset): SeedPlan {
   const pick = <T>(items: readonly T[], indexes: readonly number[]): T[] =>
     indexes.map((index) => {
-      assert(index < items.length, "a kept index must be within the plan");
+      assert(
+        index < items.length,
+        "the index of a selected fault or operation must be within the plan",
+      );
       return items[index]!;
     });
   return {

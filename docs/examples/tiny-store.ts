@@ -59,7 +59,7 @@ async function connect(address: URL, { space }: StoreUse): Promise<ServedStore> 
   return {
     clients: [createClient(dir)], // logical clients are distributed over these connections
     version: "1",
-    copies: 1,
+    copies: 1, // the number of servers that hold each record
     durability: "os",
     notes: [],
     promise: "linearizable", // the consistency guarantee of this store

@@ -189,7 +189,9 @@ export class AcknowledgedCounter {
   acknowledge(value: number): void {
     if (value < this.start) return;
     if (!(value > this.limit && value < this.nextValue)) {
-      throw new RangeError(`I3: ${value} is not outstanding (${this.limit} to ${this.nextValue})`);
+      throw new RangeError(
+        `I3: insert ${value} is not outstanding (${this.limit} to ${this.nextValue})`,
+      );
     }
     if (value > this.limit + ACKNOWLEDGED_WINDOW) {
       throw new WorkloadError(

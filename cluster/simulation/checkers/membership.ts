@@ -256,7 +256,8 @@ export class MemberViewChecker {
     const since = `${Math.round(forMs)} ms after the faults ended`;
     this.#addViolation(
       name,
-      `at ${observer}, ${node} ${problem} ${since}; the bound is ${Math.round(boundMs)} ms`,
+      `at ${observer}, ${node} ${problem} ${since}; the member list must be correct within ` +
+        `${Math.round(boundMs)} ms`,
     );
   }
 

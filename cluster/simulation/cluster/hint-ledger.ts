@@ -166,7 +166,7 @@ export class HintLedger implements HintObserver {
   /** The number of hints stored, excluding repeated stores of a pending hint. */
   get count(): number {
     const ended = this.ended.length + this.#lost;
-    assert(this.#stored === ended + this.#open.size, "I1: stored = removed + lost + pending");
+    assert(this.#stored === ended + this.#open.size, "I1: hints stored = removed + lost + pending");
     return this.#stored;
   }
 

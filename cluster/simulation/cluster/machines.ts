@@ -102,6 +102,7 @@ export class ClusterMachines {
     });
   }
 
+  /** `watch` supervises a background task: a rejection is reported as an error of the process. */
   #boot(runtime: Runtime, watch: (work: Promise<unknown>) => void): Process {
     const { shape } = this.#plan;
     const { nodeId } = runtime;

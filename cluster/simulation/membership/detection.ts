@@ -86,7 +86,7 @@ export async function measureDetection(settings: DetectionSettings): Promise<Det
     after = countUnanswered();
     stopSequence = new StopSequence(cluster, { random: random.split("stops"), stops, profile });
   });
-  // Every member pings every other one once within this many periods.
+  // The most periods per stop: until every member has pinged every other one, plus the recovery.
   const periodsPerStopMax = 2 * members * profile.awarenessMax + RECOVERY_PERIODS + 1;
   await cluster.run(quietToMs + 1 + stops * periodsPerStopMax * profile.probeIntervalMs);
   const memberPeriods = members * periods;
@@ -126,7 +126,10 @@ class StopSequence {
   }
 
   computeMeans(): Required<Pick<DetectionMeasure, "firstPing" | "firstSuspicion">> {
-    assert(this.#waits.length === this.#settings.stops, "every stop was detected");
+    assert(
+      this.#waits.length === this.#settings.stops,
+      "every stopped member must have been suspected",
+    );
     const mean = (values: readonly number[]) => {
       return values.reduce((sum, value) => sum + value, 0) / values.length;
     };

@@ -128,7 +128,9 @@ function collectCounts({ catchUps, world, auditMs }: ClusterRun) {
 export const antiEntropy = createClusterScenario({
   name: "anti-entropy",
   description: "replicas that missed writes converge without read repair or hints",
-  bugs: [{ name: "entropy-omits-deletes", description: "deletes are not compared" }],
+  bugs: [
+    { name: "entropy-omits-deletes", description: "anti-entropy does not compare tombstones" },
+  ],
   // The coverage label of an anti-entropy comparison that found and repaired a difference.
   marks: ["a comparison repaired replicas"],
   // The fault limits within which the guarantees hold.

@@ -301,16 +301,24 @@ export const autoscale = createClusterScenario({
   name: "autoscale",
   description: "a day of traffic on a cluster that adds and removes nodes automatically",
   bugs: [
-    { name: "autoscale-no-hysteresis", description: "no tolerance and no cool-down" },
+    {
+      name: "autoscale-no-hysteresis",
+      description:
+        "the autoscaler reacts to any deviation from the target load, without a cool-down",
+    },
     { name: "autoscale-ignores-minimum", description: "the ring may shrink to one node" },
     {
       name: "autoscale-ends-at-once",
-      description: "nodes are stopped before others hold their data",
+      description: "the autoscaler stops nodes before other nodes hold their data",
     },
-    { name: "autoscale-sees-itself", description: "only the load of the deciding node counts" },
+    {
+      name: "autoscale-sees-itself",
+      description: "the autoscaler considers only the load of the node that it runs on",
+    },
     {
       name: "two-scalers-act",
-      description: "every voter makes scaling decisions, without a compare-and-set of the plan",
+      description:
+        "several nodes make scaling decisions, and change the ring without a compare-and-set",
     },
   ],
   // The coverage label of a node that has received all keys of its new partitions.

@@ -52,7 +52,10 @@ const BUGS: readonly PlantedBug[] = [
     description: "a hint for an unresponsive replica counts as its acknowledgement",
   },
   { name: "hints-forgotten", description: "a restarted node does not load its hints" },
-  { name: "local-anywhere", description: "local levels count nodes of any data centre" },
+  {
+    name: "local-anywhere",
+    description: "LOCAL_ONE and LOCAL_QUORUM count nodes of any data centre",
+  },
   {
     name: "merge-overwrites",
     description: "a repair overwrites the stored versions even if they are newer",
@@ -74,7 +77,11 @@ const BUGS: readonly PlantedBug[] = [
     name: "scan-beyond-parts",
     description: "a scan page extends beyond the range that a node's response covers",
   },
-  { name: "scan-first-set", description: "a scan returns the versions of one replica per key" },
+  {
+    name: "scan-first-set",
+    description:
+      "a scan returns one replica's versions of each key instead of merging all responses",
+  },
   { name: "scan-part-short", description: "a scan request to a node covers one vnode too few" },
   {
     name: "scan-repeats-a-key",

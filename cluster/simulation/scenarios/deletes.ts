@@ -331,7 +331,7 @@ export const deletes = createClusterScenario({
     { name: "reap-at-once", description: "the reaper does not wait for messages in flight" },
     {
       name: "reap-whatever-is-there",
-      description: "the reaper also purges writes made after the confirmation",
+      description: "the reaper also purges writes made after the nodes confirmed the tombstone",
     },
     {
       name: "old-members-keep-all",

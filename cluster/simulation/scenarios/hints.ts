@@ -358,7 +358,10 @@ export const hintsScenario = createClusterScenario({
     },
     { name: "hints-forgotten", description: "a restarted node does not load its hints" },
     { name: "hints-unbounded", description: "the limits on hints are ignored" },
-    { name: "hints-expire-early", description: "hints expire after half of their window" },
+    {
+      name: "hints-expire-early",
+      description: "hints expire after half of their configured lifetime",
+    },
     { name: "no-hints", description: "a fallback node stores no hint for the primary" },
   ],
   // Labels passed to `probes.mark`; the result reports how often each was reached. A hint is

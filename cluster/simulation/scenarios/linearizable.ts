@@ -236,7 +236,9 @@ export function checkCasLinearizability(history: readonly HistoryEvent[]): Verdi
   const options = { model: "cas-register", statesMax: STATES_MAX } as const;
   const verdict = checkLinearizability(history, options);
   const unknown = verdict.undecided.map((key) => ({
-    message: `key ${key}: the search was inconclusive after ${STATES_MAX} configurations`,
+    message:
+      `key ${key}: the linearizability search was inconclusive ` +
+      `after ${STATES_MAX} configurations`,
     key,
     events: [],
   }));
@@ -313,8 +315,11 @@ export const linearizable = createClusterScenario({
     },
     { name: "consensus-early-answer", description: "a voter responds before its vote is on disk" },
     { name: "consensus-minority", description: "one vote fewer than a majority is accepted" },
-    { name: "consensus-no-promise", description: "a voter forgets its promises" },
-    { name: "consensus-retry-twice", description: "a retry is applied again" },
+    {
+      name: "consensus-no-promise",
+      description: "a voter forgets the ballots that it has promised",
+    },
+    { name: "consensus-retry-twice", description: "a retried operation is applied twice" },
     {
       name: "consensus-stale-get",
       description: "a get returns the newest value among a minority of voters",

@@ -150,7 +150,7 @@ function checkGracefulShutdowns(
     },
     {
       holds: epochs === 0,
-      message: `${epochs} new epochs were started after graceful shutdowns, expected none`,
+      message: `${epochs} new actor epochs were started after graceful shutdowns, expected none`,
     },
   ]);
 }
@@ -179,7 +179,7 @@ export const rollingRestart = createComparisonScenario({
     },
     {
       name: "clean-stop-forgotten",
-      description: "a node starts a new epoch after a clean shutdown",
+      description: "a node starts a new actor epoch after a clean shutdown",
     },
   ],
   // The settings and fault limits within which the checked guarantees hold.

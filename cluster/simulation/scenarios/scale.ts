@@ -144,9 +144,9 @@ function drawScale(isScaleOut: boolean, random: RandomStream, virtualMs: number)
 /** Draws operations whose keys change every KEY_PERIOD_MS. Some reads use the previous keys. */
 function drawPeriodOperations(random: RandomStream, virtualMs: number): ClusterPlan["operations"] {
   return drawOperations(random, {
-    // No scans, because a scan would also return the keys of other periods.
     untilMs: virtualMs + CLIENT_GRACE_MS,
     hasDeletes: true,
+    // No scans, because a scan would also return the keys of other periods.
     hasScans: false,
   }).map((operation, i) => {
     const period = Math.floor(operation.atMs / KEY_PERIOD_MS);

@@ -28,8 +28,8 @@ export interface Process {
 }
 
 /**
- * Creates a process. It must pass its background work to `watch`, which distinguishes failures
- * caused by bugs from failures caused by a crash of the machine.
+ * Creates a process. It must pass the promises of its background work to `watch`, which reports a
+ * rejection as a bug, unless a crash of the machine caused it.
  */
 export type Boot = (runtime: Runtime, watch: (work: Promise<unknown>) => void) => Process;
 

@@ -47,7 +47,8 @@ interface StoreLocation {
 /**
  * Opens a store on the runtime's disk, with the runtime's clock. New size limits are drawn each
  * time a node starts. When an engine finishes background work, a probe mark such as "lsm
- * compaction" is counted. All background work is passed to `watch`.
+ * compaction" is counted. All background work is passed to `watch`, which reports a rejection as an
+ * error of the process.
  */
 export async function openStore(
   module: EngineModule,
