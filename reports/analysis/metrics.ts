@@ -71,7 +71,10 @@ function define(definition: Definition): Metric {
   return { aliases: [], kind: "cost", better: "lower", ...definition };
 }
 
-/** The rate while operations were sent. It rewards a store that postpones compactions. */
+/**
+ * The throughput up to the last operation, without the compactions that follow. It rewards a store
+ * that postpones compactions.
+ */
 export const OPS_PER_SEC = define({
   name: "opsPerSec",
   aliases: ["operations", "ops", "rate", "throughput", "ops/s", "operations/s"],

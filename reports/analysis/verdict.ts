@@ -188,8 +188,9 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
   const needed =
     undecided.length === 0 ? "" : `; ${describeRunsNeededForSets(undecided, findUndecidedPairs)}`;
   if (undecided.length === count)
-    return `No store led: the result is inconclusive in ${scope}${needed}.`;
-  if (equivalent.length === count) return `No store led: the best are ${EQUIVALENT} in ${scope}.`;
+    return `No store was clearly the fastest: the result is inconclusive in ${scope}${needed}.`;
+  if (equivalent.length === count)
+    return `No store was clearly the fastest: the best are ${EQUIVALENT} in ${scope}.`;
   const parts = leaders.map(([name, sets], i) => {
     return `${name} ${i === 0 ? "led " : ""}in ${sets.length} (${listTitles(sets)})`;
   });
@@ -203,7 +204,7 @@ function describeLeaders(ranked: readonly SetVerdict[]): string {
     const chance = `the lead may be due to chance in ${doubtful.length} (${listTitles(doubtful)})`;
     parts.splice(leaders.length, 0, chance);
   }
-  const noLeaderPrefix = leaders.length === 0 ? "No store led. " : "";
+  const noLeaderPrefix = leaders.length === 0 ? "No store was clearly the fastest. " : "";
   return `${noLeaderPrefix}Of ${count} ranked comparisons, ${parts.join("; ")}${needed}.`;
 }
 

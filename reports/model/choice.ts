@@ -79,7 +79,10 @@ export const choiceRowSchema = z.object({
   unsteady: z.array(z.string()).optional(),
   /** The durability level that the engine actually provides, if it is stronger than requested. */
   durability: z.string().optional(),
-  /** The largest compaction backlog that the engine left unprocessed before or after a trial. */
+  /**
+   * The largest compaction backlog that remained despite waiting for compactions, at the start or
+   * the end of any trial.
+   */
   compactionLeftBytes: z.number().positive().optional(),
   /** The user's requirements that the engine conclusively fails. `wishes` evaluates all of them. */
   misses: z.array(z.string()).optional(),

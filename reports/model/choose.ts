@@ -42,8 +42,8 @@ const tuningSchema = z.object({
   verdict: z.enum(["better", "as-good", "not-proved", "failed", "not-compared"]),
   /**
    * The verdict, with `as-good` split into three cases. `no-gain`: no profile is faster by at least
-   * the margin. `inconclusive`: a profile may be faster. `no-candidate`: every profile failed or
-   * missed a requirement.
+   * the equivalence margin. `inconclusive`: a profile may be faster. `no-candidate`: every profile
+   * failed or missed a requirement.
    */
   outcome: z.enum([
     "better",

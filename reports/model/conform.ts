@@ -29,7 +29,7 @@ const caseSchema = z.object({
 export const conformSchema = z.object({
   schemaVersion: z.literal(1),
   module: z.string(),
-  /** `lsm` for a compaction policy. */
+  /** The name of the tested engine. It is `lsm` if the module is a compaction policy. */
   engine: z.string(),
   /** The name of the compaction policy, if the module is one. */
   policy: z.string().optional(),

@@ -88,7 +88,10 @@ export const DOCUMENTS = {
   get: { title: "A key and its values", schema: keyValueSchema },
   put: { title: "A key and its values", schema: keyValueSchema },
   delete: { title: "A key and its values", schema: keyValueSchema },
-  scan: { title: "One line of ringbench scan", schema: scanEntrySchema },
+  scan: {
+    title: "One key and its values in the output of ringbench scan",
+    schema: scanEntrySchema,
+  },
 } as const satisfies Readonly<Record<string, JsonDocument>>;
 
 export type DocumentName = keyof typeof DOCUMENTS;

@@ -287,7 +287,10 @@ const rowSchema = z.object({
    * The time that the engine took to reopen its store after `kill -9`; only `choose` measures it.
    */
   reopenMs: z.number().nonnegative().optional(),
-  /** The compaction backlog that the engine left unprocessed before or after the run. */
+  /**
+   * The compaction backlog that remained despite waiting for compactions: the larger of the
+   * backlogs at the start and at the end of the run.
+   */
   compactionLeftBytes: z.number().positive().optional(),
   /**
    * Whether the metrics had stabilised; `unsteady` names those that had not. Absent for short runs,

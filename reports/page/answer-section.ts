@@ -54,6 +54,7 @@ import type { Bar, BarChart, ChartProblem } from "./chart-spec.ts";
 import { html, type Markup, renderSubjectName } from "./markup.ts";
 import { renderProblemNote } from "./problem-note.ts";
 
+/** The label next to an engine, and its explanation in the legend. */
 const MARKS = {
   best: "the fastest",
   led: "the fastest in these runs, but its lead is inconclusive",

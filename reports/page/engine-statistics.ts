@@ -30,7 +30,7 @@ const ENGINE_STATISTICS: readonly EngineStatistic[] = [
   { name: "Compaction debt", read: createFieldReader("compactionDebtBytes"), format: formatBytes },
   { name: "Syncs", read: createFieldReader("syncs"), format: formatCount },
   { name: "Writes", read: createFieldReader("writes"), format: formatCount },
-  { name: "Mapped writes", read: createFieldReader("mappedWrites"), format: formatCount },
+  { name: "Memory-mapped writes", read: createFieldReader("mappedWrites"), format: formatCount },
   { name: "Cache hits", read: computeCacheHitPercent, format: formatPercentage },
   { name: "Hit latency", read: createFieldReader("hitLatencyNs"), format: formatNanoseconds },
   { name: "Miss latency", read: createFieldReader("missLatencyNs"), format: formatNanoseconds },
@@ -114,7 +114,7 @@ function computeCacheHitPercent(stats: Row["stats"]): number | undefined {
   return (100 * hits) / (hits + misses);
 }
 
-/** Percentage of filter checks for absent keys that were false positives. */
+/** Returns the false positives as a percentage of all Bloom filter checks. */
 function computeFalsePositivePercent(stats: Row["stats"]): number | undefined {
   const checks = toFiniteNumber(stats.filterChecks);
   const falsePositives = toFiniteNumber(stats.filterFalsePositives);

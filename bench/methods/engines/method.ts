@@ -37,7 +37,9 @@ export interface EnginesOptions {
 }
 
 export interface EnginesDetails {
-  /** Whether every store that was skipped is optional and not installed. */
+  /**
+   * Whether at least one store was skipped, and all skipped stores are optional and not installed.
+   */
   readonly isAllAbsent: boolean;
 }
 

@@ -73,7 +73,7 @@ export function findBaseVersion({ given, head, env }: BaseOptions): BaseVersion 
         advice,
       );
     }
-    throw createUnknownBaseError(`head and ${name} have no commit in common`);
+    throw createUnknownBaseError(`the head commit and ${name} have no commit in common`);
   }
   // Files that a CI job modifies in its checkout, such as a lock file, are not the change under
   // test.

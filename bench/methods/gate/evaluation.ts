@@ -105,7 +105,7 @@ export function evaluateRunSets(
       "measure both the same way on one machine (as `gate ab` does), or use --allow-different";
     throw new GateError(
       "GATE_INCOMPARABLE",
-      "base and head were measured under different conditions: " +
+      "the base and head versions were measured under different conditions: " +
         `${setDifferences.join("; ")}; ${advice}`,
     );
   }
@@ -115,7 +115,9 @@ export function evaluateRunSets(
   );
   const hasLostRuns = head.leftOut.length > base.leftOut.length;
   const notes = [
-    ...(hasLostRuns ? ["head has more unusable runs than base, so it cannot pass"] : []),
+    ...(hasLostRuns
+      ? ["the head version has more unusable runs than base, so it cannot pass"]
+      : []),
     ...describeExcludedRuns("base", base),
     ...describeExcludedRuns("head", head),
     ...omissions,
@@ -155,7 +157,8 @@ function correctForWorkDone(
   const countUnsettledRuns = (side: "base" | "head") =>
     rate[side].values.length - settled[side].values.length;
   if (countUnsettledRuns("head") > countUnsettledRuns("base")) {
-    return { ...metric, verdict: "insufficient", reason: "head leaves compactions unfinished" };
+    const reason = "the head version leaves compactions unfinished";
+    return { ...metric, verdict: "insufficient", reason };
   }
   // The plain and the settled rate share the noise of the same run, so a gap of half the minimum
   // change between them is already significant.
@@ -165,7 +168,7 @@ function correctForWorkDone(
 }
 
 const POSTPONED_COMPACTIONS =
-  "head postpones compactions, and settledOpsPerSec shows no significant improvement";
+  "the head version postpones compactions, and settledOpsPerSec shows no significant improvement";
 
 /** Returns the ratio of head's median to base's, or NaN if either has no runs. */
 function divideMedians({ base, head }: MetricPair): number {
@@ -221,7 +224,7 @@ function describeNoOverlap(base: RunSet, head: RunSet): string {
   if (empty !== undefined) return `"${empty.title}" has no usable runs; measure it again`;
   const listNames = ({ metrics }: RunSet) => [...new Set(metrics.map(({ of }) => of))].join(", ");
   return (
-    "base and head have no measurements in common: base has " +
+    "the two versions have no measurements in common: base has " +
     `${listNames(base)}; head has ${listNames(head)}`
   );
 }
@@ -508,7 +511,7 @@ function compareWithZeros(
   }
   const isZero = ({ values }: MetricRuns) => values.every((value) => value === 0);
   if (isZero(head) && (isZero(base) || metric.better === "lower")) {
-    return { verdict: "unchanged", reason: "the value is 0 in every run of head" };
+    return { verdict: "unchanged", reason: "the value is 0 in every run of the head version" };
   }
   const reason =
     "the value is 0 in some runs, so a change cannot be ruled out; " +
@@ -537,11 +540,11 @@ function explainUntestable({
   if (gap !== undefined) return { verdict, reason: gap };
   const isMeasured = isTestable(head) || hasZeros({ name: head.name, base: head, head });
   if (isNew && isMeasured) {
-    return { verdict: "new", reason: "new in head, so there is nothing to compare it with" };
+    return { verdict: "new", reason: "new in the head version, so it has no base to compare with" };
   }
-  if (isNew) return { verdict, reason: "new in head, but has no usable run" };
-  if (base.values.length === 0) return { verdict, reason: "base has no usable run" };
-  if (head.values.length === 0) return { verdict, reason: "head has no usable run" };
+  if (isNew) return { verdict, reason: "new in the head version, but has no usable run" };
+  if (base.values.length === 0) return { verdict, reason: "the base version has no usable run" };
+  if (head.values.length === 0) return { verdict, reason: "the head version has no usable run" };
   if (!isTestable(base) || !isTestable(head)) {
     return { verdict, reason: "the value is 0 in some runs, which is not a valid time or rate" };
   }

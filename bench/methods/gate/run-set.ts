@@ -252,7 +252,8 @@ function getFailureCounting({ errors, succeeded }: Row): FailedOperations {
 }
 
 /**
- * Combines how several runs count failed operations. The latest entry of `FAILED_OPERATIONS` wins.
+ * Combines how several runs count failed operations. The value that comes last in
+ * `FAILED_OPERATIONS` wins.
  */
 function combineFailureCounting(all: readonly FailedOperations[]): Pick<MetricRuns, "failed"> {
   const failed = FAILED_OPERATIONS.findLast((counting) => all.includes(counting)) ?? "none";

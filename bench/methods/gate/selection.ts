@@ -94,7 +94,9 @@ export function selectGateMetrics(
       ...(ungated.length === 0
         ? []
         : [`not gated: ${ungated.join(", ")}; use --metrics to select them`]),
-      ...(unpaired.length === 0 ? [] : [`measured on only one side: ${unpaired.join(", ")}`]),
+      ...(unpaired.length === 0
+        ? []
+        : [`measured in only one of the two versions: ${unpaired.join(", ")}`]),
     ],
   };
 }
@@ -179,7 +181,10 @@ function selectDefaults(
   return { pairs, notes };
 }
 
-/** Takes the first metric of each subject, then the second and third while all of them fit. */
+/**
+ * Takes the first metric of each subject. Then adds the second metric of every subject, and then
+ * the third, as long as the total stays within `MAX_DEFAULT_METRICS`.
+ */
 function takeFirst(groups: readonly (readonly MetricPair[])[]): MetricPair[] {
   const pairs = groups.flatMap((group) => group[0] ?? []).slice(0, MAX_DEFAULT_METRICS);
   for (let rank = 1; rank < MAX_METRICS_PER_SUBJECT; rank++) {

@@ -129,7 +129,7 @@ function suggestDurable(
   }
   if (nearest !== undefined) {
     const misses = describeShortfalls(nearest, required);
-    return `${formatQuorumName(nearest.row)} preserves them, but ${misses}.`;
+    return `${formatQuorumName(nearest.row)} preserves acknowledged writes, but ${misses}.`;
   }
   const [level] = listDurableLevels(replicas, required);
   const cheapest = `The cheapest write level that preserves them is ${level}`;
@@ -285,7 +285,7 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
     if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}, ${limit}`;
     return (
       `p99 of ${shortfall.of} may be up to ${value}, ${limit} ` +
-      "(increase --operations to decide)"
+      "(increase --operations for a conclusive result)"
     );
   }
   if (shortfall.kind === "staleness") {
@@ -299,7 +299,10 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
     }
     if (staleness === 0) return `reads may be stale${when}, although no stale read was observed`;
     const percent = formatPercent(atMost);
-    return `up to ${percent} of the reads may be stale${when} (increase --operations to decide)`;
+    return (
+      `up to ${percent} of the reads may be stale${when} (increase ` +
+      "--operations for a conclusive result)"
+    );
   }
   if (shortfall.kind === "durable") {
     return `losing ${describeFatalLoss(shortfall, requirements)} can lose acknowledged writes`;
