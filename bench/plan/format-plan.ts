@@ -46,7 +46,7 @@ export function withFactors(
 /**
  * Summarizes the plan in a few lines. `leftOut` holds the reasons for skipped combinations.
  *
- * @param left the runs that have not completed yet
+ * @param remaining the runs that have not completed yet
  * @param remainingMs the estimated duration of those runs
  */
 export function formatPlanSummary(

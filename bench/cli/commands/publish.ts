@@ -134,8 +134,8 @@ function formatCheckResult({
 }: CheckedResultFile): string[] {
   const more = problems.length - PROBLEMS_MAX;
   const rerunNote = whyNotRepeatable
-    ? `CI must not rerun it: ${whyNotRepeatable}`
-    : "CI may rerun it";
+    ? `CI must not rerun the benchmark: ${whyNotRepeatable}`
+    : "CI may rerun the benchmark";
   return [
     `${file}: ${isSound ? `sound; ${rerunNote}` : "not sound"}`,
     ...problems.slice(0, PROBLEMS_MAX).map((text) => `  error: ${text}`),

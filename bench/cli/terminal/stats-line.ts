@@ -89,7 +89,7 @@ function describeReads(group: Group): string[] {
   const completed = hits + countOutcome(NOT_FOUND);
   return [
     ...describeFraction("keys found", completed === 0 ? undefined : hits / completed),
-    ...(bytes === undefined || bytes === 0 ? [] : [`returned: ${formatBytes(bytes)}`]),
+    ...(bytes === undefined || bytes === 0 ? [] : [`returned by reads: ${formatBytes(bytes)}`]),
   ];
 }
 

@@ -103,7 +103,7 @@ function toSentence(text: string): string {
 }
 
 function describeLead(challenger: Candidate | undefined, baseline: string): string {
-  if (challenger === undefined) return "no profile remains to compare";
+  if (challenger === undefined) return "no tuning profile remains to compare";
   const { profiles, gain } = challenger;
   const [noun, was] = profiles.length === 1 ? ["profile", "was"] : ["profiles", "together were"];
   const named = `${noun} ${joinWithConjunction(profiles)}`;

@@ -57,7 +57,9 @@ export function checkDisk(question: SizedQuestion, stores: number, isTuning = fa
   const flag = scale === undefined ? "--data" : "--scale-to";
   const suggestions = [
     `${flag} ${formatMegabytes(maxDataBytes)} would fit`,
-    ...(isTuning && profiles > 0 ? [`${profiles} of the profiles would fit (see --profiles)`] : []),
+    ...(isTuning && profiles > 0
+      ? [`${profiles} of the tuning profiles would fit on the disk (see --profiles)`]
+      : []),
     ...(scale !== undefined || findScalingObstacle(question) !== undefined
       ? []
       : [`--scale-to ${formatMegabytes(maxDataBytes)} would measure a scaled-down store instead`]),

@@ -36,7 +36,7 @@ export async function findProfiles(
   const declared = getDeclaredProfiles(module, cacheBytes);
   if (declared.length === 0 || !module.supports.persistent) {
     const advice = `compare settings manually, such as --engines "${engine},${engine} NAME=VALUE"`;
-    throw new UsageError(`--try: engine ${engine} declares no profiles; ${advice}`);
+    throw new UsageError(`--try: engine ${engine} declares no tuning profiles; ${advice}`);
   }
   const names = declared.map((each) => each.name);
   const requested = spec.profiles === undefined ? names : parseList("--profiles", spec.profiles);
@@ -51,11 +51,16 @@ export async function findProfiles(
     return requested.includes(profile.name) && !seen.has(changed) && seen.add(changed);
   });
   if (profiles.length === 0) {
-    throw new UsageError(`--try: ${name} already has the settings of ${requested.join(", ")}`);
+    throw new UsageError(
+      `--try: ${name} already has the settings of the selected tuning profiles ` +
+        `(${requested.join(", ")})`,
+    );
   }
   if (profiles.length <= PROFILES_MAX) return profiles;
-  const reason = `with ${profiles.length} profiles, the winner would be determined by noise`;
-  throw new UsageError(`--try: ${reason}; select at most ${PROFILES_MAX} with --profiles`);
+  const reason = `with ${profiles.length} tuning profiles, the winner would be determined by noise`;
+  throw new UsageError(
+    `--try: ${reason}; select at most ${PROFILES_MAX} tuning profiles with --profiles`,
+  );
 }
 
 /** A shorter trial would mostly measure JIT and cache warm-up, in which profiles hardly differ. */
@@ -112,7 +117,7 @@ export function formatTuningPlan(questions: readonly PreparedQuestion[]): string
   });
   const { length } = questions[0]!.profiles!;
   const prefix = questions.length === 1 ? "" : `${questions.length} configurations x `;
-  const profileCount = length === 1 ? "1 profile" : `${length} profiles`;
+  const profileCount = length === 1 ? "1 tuning profile" : `${length} tuning profiles`;
   const subject = `${prefix}${profileCount} and a confirmation run`;
   return `${subject}: about ${shortest} including loading, up to ${longest} on a noisy machine`;
 }

@@ -37,7 +37,10 @@ const TUNING_ERROR_RATE = 0.005;
 /** The proof runs enough trials to detect a speed-up of this factor, up to PROOF_ROUNDS_MAX. */
 export const DETECTABLE_GAIN = 1.15;
 export const PROOF_ROUNDS_MAX = 24;
-/** Fewer trials cannot estimate the noise of two stores. A clear lead ends the proof halfway. */
+/**
+ * Fewer trials cannot estimate the noise of two stores. The proof may still end halfway, if one
+ * store is clearly faster.
+ */
 export const PROOF_ROUNDS_MIN = 8;
 /** Statistical power: the probability that a proof detects a true gain of `DETECTABLE_GAIN`. */
 const PROOF_POWER = 0.95;
@@ -364,5 +367,8 @@ function findUnboundedGrowth(record: EngineRecord, defaults: EngineRecord): stri
     EXCESS_GROWTH_FRACTION * (baselineSizes.at(-1) ?? Number.NaN);
   if (!isRising || !isExcessive) return undefined;
   const range = `from ${formatBytes(sizes[0])} to ${formatBytes(sizes.at(-1))}`;
-  return `it defers work: its files grew in every trial, ${range}; increase --seconds to decide`;
+  return (
+    `it defers work: its files grew in every trial, ${range}; increase --seconds to see ` +
+    "whether they stop growing"
+  );
 }

@@ -162,7 +162,8 @@ function parseTest(
     if (selectors.some(({ name }) => name === setting))
       return { kind: extreme.which, over: setting };
     throw new ClaimError(
-      `specify before the metric which ${extreme.setting} is claimed to be the ${extreme.which}`,
+      `specify which ${extreme.setting} is claimed to be the ${extreme.which}; ` +
+        "name it before the metric",
     );
   }
   if (equals !== undefined) return parseEquality(equals, metric);
@@ -179,7 +180,10 @@ function parseTest(
     if (bound.kind !== "cells" || tolerance.kind === "percent") {
       return { kind: "within", bound, tolerance };
     }
-    throw new ClaimError(`runs are compared by ratio; use \`within N %\` of ${within.of}`);
+    throw new ClaimError(
+      "two sets of runs are compared by their ratio, so the tolerance must be a percentage; " +
+        `use \`within N %\` of ${within.of}`,
+    );
   }
   throw new ClaimError(`${quoteInput(subject)} has a tolerance but no "of" value; ${EXAMPLES}`);
 }
@@ -239,6 +243,7 @@ function parseTolerance(text: string, metric: Metric): Tolerance {
     return { kind: "absolute", value: parseNumber(text, metric) ?? Number.NaN };
   if (metric.unit === "share") return { kind: "absolute", value: Number(points) / 100 };
   throw new ClaimError(
-    `points apply only to percentages, and ${metric.name} is not one; use ${points} %`,
+    "a tolerance in percentage points applies only to metrics that are percentages, and " +
+      `${metric.name} is not one; use ${points} %`,
   );
 }

@@ -59,8 +59,7 @@ export const NO_PARTNER =
 
 /**
  * Returns the reason why the planned runs can never decide a claim; undefined if they might.
- * Comparing two entries of the experiment (cells, or sets of runs with identical settings) requires
- * repeats, even in simulation.
+ * Comparing two cells (sets of runs with identical settings) requires repeats, even in simulation.
  *
  * @param hasOneSeed whether all runs are in virtual time, without repeats
  */
@@ -71,7 +70,9 @@ export function findUndecidable(text: string, cells: readonly Cell[], hasOneSeed
   const hasTwoEntries = checks.some(
     ({ cell, other }) => other !== undefined && other.cell !== cell,
   );
-  return hasOneSeed && hasTwoEntries ? "comparing entries requires `repeat: 3` or more" : undefined;
+  return hasOneSeed && hasTwoEntries
+    ? "comparing two configurations requires `repeat: 3` or more"
+    : undefined;
 }
 
 function evaluateCases(cases: readonly Case[], checker: ClaimChecker) {

@@ -64,7 +64,7 @@ export function deriveClaims(rows: readonly Row[]): { given: GivenClaim[]; omitt
       measured === undefined && reason !== undefined ? reason : "the runs vary too much";
     return verdict === "holds"
       ? []
-      : [{ name: all[i]!.name, reason: `in the original: ${explanation}` }];
+      : [{ name: all[i]!.name, reason: `in the original result: ${explanation}` }];
   });
   const given = all.filter((_, i) => evaluated[i]!.verdict === "holds").map(({ given }) => given);
   return { given, omitted };
@@ -125,7 +125,7 @@ export function findAgreement(
   const { undecided, ...compared } = comparePairs(sets);
   const omitted = [
     ...matched.flatMap((each) => each.omitted),
-    ...undecided.map((name) => ({ name, reason: "inconclusive in the original" })),
+    ...undecided.map((name) => ({ name, reason: "inconclusive in the original result" })),
     ...others,
   ];
   return { method: METHOD_VERSION, ...compared, notCompared: groupOmissions(omitted), sets };
@@ -148,8 +148,8 @@ function matchEntries(
       ? `ranked by ${second!.metric} instead of ${first.metric}`
       : (second?.entries.get(name) ?? "missing");
     const omit = (reason: string) => omitted.push({ name: `${name} in ${before.title}`, reason });
-    if (typeof originalRuns === "string") omit(`in the original: ${originalRuns}`);
-    else if (typeof currentRuns === "string") omit(`now: ${currentRuns}`);
+    if (typeof originalRuns === "string") omit(`in the original result: ${originalRuns}`);
+    else if (typeof currentRuns === "string") omit(`in the rerun: ${currentRuns}`);
     if (typeof originalRuns === "string" && typeof currentRuns === "string") return [];
     const runs = typeof originalRuns === "string" ? {} : { before: originalRuns };
     return [{ name, ...runs, ...(typeof currentRuns !== "string" && { now: currentRuns }) }];

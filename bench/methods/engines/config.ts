@@ -20,7 +20,7 @@ const DEFAULT_WARMUP = "5 % of the operations, at most 20000";
 
 interface ComparisonSetup {
   readonly suite: Suite;
-  /** One entry per combination of store and settings. */
+  /** The requested runs: one entry per combination of store and settings. */
   readonly asked: readonly SuiteSettings[];
   /** The comparison as one part of an experiment, with a list of values per setting. */
   readonly part: PartSettings;

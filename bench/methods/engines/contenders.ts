@@ -37,7 +37,7 @@ import { withSettings } from "../../targets/run-target.ts";
 
 interface LoadOptions {
   readonly suite: Suite;
-  /** One entry per combination of store and settings, in row order. */
+  /** The requested runs: one entry per combination of store and settings, in row order. */
   readonly asked: readonly SuiteSettings[];
   /** The stores that are not ringbench engines. */
   readonly others: readonly ExternalStore[];

@@ -24,7 +24,7 @@ export function printPrediction(context: CliContext, spec: Spec, flags: QuorumFl
 function formatProgress({ samplesDrawn, samples, rowsDone, rows }: PredictionState): string {
   return samplesDrawn < samples
     ? `${formatCount(samplesDrawn)} of ${formatCount(samples)} samples drawn`
-    : `${rowsDone} of ${rows} rows predicted`;
+    : `${rowsDone} of ${rows} combinations of R and W predicted`;
 }
 
 const HEADER = [

@@ -32,7 +32,11 @@ import { checkOwnershipFiles, findClusterProblems } from "../cluster/problems.ts
 const STORE_FILE = /^(?:ENGINE|MANIFEST|\d{6,10}\.(?:log|snap|sst))$/;
 const SKIPPED_FILE = /^LOCK|\.tmp$/;
 const VOTER = path.join("identity", "VOTER");
-/** Files next to a store's folder that become invalid once the store has lost a record. */
+/**
+ * Files next to a store's folder that become invalid once the store has lost a record: the marker
+ * that its data is complete (WHOLE), rebuild progress, hash trees, and the epochs that number its
+ * writes.
+ */
 const COMPLETENESS_FILES = [
   ...["WHOLE", "REBUILD", "TREES"],
   ...[path.join("index", "TREES"), path.join("epochs", "EPOCHS")],

@@ -252,7 +252,9 @@ function parsePlanSubset(
     const indexes = parseIndexes(flag, text);
     const last = indexes.at(-1) ?? -1;
     if (last < available.length) return indexes;
-    const limit = `the plan of seed ${firstSeed} has only ${available.length}, numbered from 0`;
+    const limit =
+      `seed ${firstSeed} generates only ${available.length} ` +
+      `${flag === "--only-faults" ? "faults" : "operations"}, numbered from 0`;
     throw new UsageError(
       `${flag} contains index ${last}, but ${limit}: use the same ` +
         "--minutes and --scenario as the printed command",
@@ -342,7 +344,7 @@ class SimProgress {
     const at =
       reached <= minutes
         ? `at ${reached.toFixed(2)} of ${minutes} virtual minutes`
-        : `after its ${minutes} virtual minutes, waiting for the last responses`;
+        : `${minutes} virtual minutes have elapsed, waiting for the last responses`;
     const seedCounter = seeds === 1 ? "" : ` (${seed - firstSeed + 1} of ${seeds})`;
     const fraction = this.#advance(seed - firstSeed + Math.min(1, reached / minutes));
     this.#display.showStatus(`seed ${seed}${seedCounter}: ${at}${activity}`, fraction);
