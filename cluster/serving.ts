@@ -62,7 +62,8 @@ export class Serving {
     this.#parts = parts;
     const { runtime, ownership, send, onEvent } = parts;
     const { dir, openEngine, watch, pending, antiEntropy, upkeepBytesPerSecond } = parts.node;
-    // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance.
+    // The setting `upkeepBytesPerSecond` limits the bandwidth of background maintenance. `watch`
+    // supervises a background task: if the task rejects, the node stops.
     const bytesPerSecond = upkeepBytesPerSecond ?? MAINTENANCE_BYTES_PER_SECOND;
     const budget = new ByteBudget(runtime, { bytesPerSecond });
     this.#budget = budget;

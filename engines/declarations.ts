@@ -1,4 +1,5 @@
-// Reads and validates the settings and profiles that an engine module declares.
+// Reads and validates the settings and tuning profiles (named presets of settings) that an engine
+// module declares.
 //
 // A user's module may have an unrelated field named `settings` or `profiles`. Only a function
 // counts as a declaration, so always read them through this file.
@@ -106,13 +107,16 @@ function findProfilesProblem(profiles: unknown): string | undefined {
   if (!Array.isArray(profiles)) return "`profiles()` must return an array";
   for (const [i, profile] of profiles.entries()) {
     if (!isPlainObject(profile) || typeof profile.name !== "string") {
-      return `profile ${i + 1} requires a \`name\`: declare it as { name, why, settings }`;
+      return `tuning profile ${i + 1} requires a \`name\`: declare it as { name, why, settings }`;
     }
     const { name, why, settings } = profile;
     if (typeof why !== "string")
-      return `profile ${name} requires a \`why\` that describes which workloads it helps`;
+      return `tuning profile ${name} requires a \`why\` that describes which workloads it helps`;
     if (!isPlainObject(settings) || !Object.values(settings).every(isSettingValue)) {
-      return `profile ${name} requires \`settings\`: an object of strings, numbers and booleans`;
+      return (
+        `tuning profile ${name} requires \`settings\`: an object ` +
+        "of strings, numbers and booleans"
+      );
     }
   }
   return undefined;

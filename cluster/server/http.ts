@@ -107,7 +107,7 @@ const COUNTERS: readonly (readonly [string, string, MetricReader])[] = [
   ],
   [
     "shed_requests_total",
-    "Requests rejected because too many were open.",
+    "Requests rejected because too many requests were in flight.",
     (node) => node.stats().shedRequests,
   ],
   ["malformed_total", "Datagrams that could not be decoded.", (node) => node.stats().malformed],
@@ -133,7 +133,7 @@ const GAUGES: readonly (readonly [string, string, MetricReader])[] = [
   ["hints_pending", "Hints waiting to be delivered.", (node) => node.stats().hints.pending],
   [
     "stored_bytes",
-    "Size of the keys that the ring assigns to this node.",
+    "Size of the data that the ring assigns to this node.",
     (node) => node.stats().storedBytes,
   ],
   ["ring_epoch", "Epoch of the ring that this node uses.", (node) => node.epoch],

@@ -272,6 +272,7 @@ function buildNodeOptions(
     membership: { profile: "lan", detector: failureDetector },
     hints: { windowMs: hintWindowSeconds * 1000 },
     antiEntropy: { intervalMs: antiEntropySeconds * 1000 },
+    // Supervises a background task: if the task rejects, the node fails.
     watch: (work) => void work.catch(onFailure),
     ...(autoscale && provider ? { autoscale: { settings: autoscale, provider } } : {}),
   };

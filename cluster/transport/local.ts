@@ -150,7 +150,7 @@ export class LocalNetwork {
   };
 
   readonly #runRound = (): void => {
-    assert(this.#isScheduled, "I3: a round runs only after it was scheduled");
+    assert(this.#isScheduled, "I3: a delivery round runs only after it was scheduled");
     const queue = this.#queue;
     let remaining = Math.min(queue.count, this.#deliveriesLeft);
     this.#deliveriesLeft -= remaining;

@@ -149,14 +149,14 @@ export class ReplicaVersions {
       return { record: encodeRecord(NO_EPOCH, incoming), isChanged: true, hadLostEvents: false };
     }
     const current = this.#decode(stored);
-    const hadAmnesia = current.own !== NO_EPOCH && this.#hasMoreOwnEvents(received, current);
+    const hadLostEvents = current.own !== NO_EPOCH && this.#hasMoreOwnEvents(received, current);
     const merged = this.#policy.merge(current.set, received);
-    const isChanged = hadAmnesia || !this.#policy.isEqual(merged, current.set);
-    if (!isChanged) return { record: stored, isChanged, hadLostEvents: hadAmnesia };
-    const ownEpoch = hadAmnesia ? NO_EPOCH : current.own;
+    const isChanged = hadLostEvents || !this.#policy.isEqual(merged, current.set);
+    if (!isChanged) return { record: stored, isChanged, hadLostEvents };
+    const ownEpoch = hadLostEvents ? NO_EPOCH : current.own;
     const equalsIncoming = merged.entries === received.entries;
     const versions = equalsIncoming ? incoming : this.#policy.encode(merged);
-    return { record: encodeRecord(ownEpoch, versions), isChanged, hadLostEvents: hadAmnesia };
+    return { record: encodeRecord(ownEpoch, versions), isChanged, hadLostEvents };
   }
 
   /**
@@ -332,7 +332,7 @@ export class ActorEpochs {
   next(): number {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#next === this.#leaseEnd) this.#extendLease();
-    assert(this.#next < this.#leaseEnd, "I1: the epoch is within the lease");
+    assert(this.#next < this.#leaseEnd, "I1: the actor epoch is within the range reserved on disk");
     return this.#next++;
   }
 
@@ -341,7 +341,10 @@ export class ActorEpochs {
    * have lost its events in a crash (I2).
    */
   isCurrent(epoch: number): boolean {
-    assert(this.#first <= this.#next, "I2: the first usable epoch is not above the next one");
+    assert(
+      this.#first <= this.#next,
+      "I2: the first usable epoch is at most the next epoch to allocate",
+    );
     return epoch >= this.#first && epoch < this.#next;
   }
 

@@ -56,8 +56,8 @@ export const RULES = {
     "engine cannot measure is absent, never 0",
   onEvent: "each event begins and ends exactly once, under a unique id",
   profiles:
-    "an engine has at most eight profiles, each with a unique name, a " +
-    "reason, and declared settings that work",
+    "an engine has at most eight tuning profiles, each with a unique name, a description of " +
+    "the workloads that it helps, and declared settings that work",
 } as const;
 
 export type Rule = keyof typeof RULES;
@@ -135,10 +135,11 @@ export function findSkipReason(
         return "requires a specifier with which another thread can load the engine";
       if (options.fileSystem !== nodeFileSystem) return "threads require the real file system";
     } else if (need === "emptyKey") {
-      if (supports.minKeyBytes > 0) return `keys are at least ${supports.minKeyBytes} bytes`;
+      if (supports.minKeyBytes > 0)
+        return `the engine's keys are at least ${supports.minKeyBytes} bytes`;
     } else if (need === "longestKey") {
       if (supports.maxKeyBytes < LONGEST_KEY_BYTES) {
-        return `keys are at most ${supports.maxKeyBytes} bytes`;
+        return `the engine's keys are at most ${supports.maxKeyBytes} bytes`;
       }
     } else if (!supports[need]) return `supports.${need} is false`;
   }

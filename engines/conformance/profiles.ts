@@ -1,4 +1,5 @@
-// The conformance case for the settings profiles that an engine module declares.
+// The conformance case for the tuning profiles (named presets of settings) that an engine module
+// declares.
 
 import {
   findMalformedDeclaration,
@@ -16,13 +17,13 @@ const PROFILES_MAX = 8;
 function expectDeclared({ name, why, settings }: EngineProfile, specs: SettingSpecs): void {
   expect(
     /^[A-Za-z0-9-]+$/.test(name),
-    () => "the name must consist of letters, digits and hyphens",
+    () => "a tuning profile's name must consist of letters, digits and hyphens",
   );
   expect(
     why.trim() !== "",
-    () => "`why` is empty; describe which workloads the profile helps and what it costs",
+    () => "`why` is empty; describe which workloads the tuning profile helps and what it costs",
   );
-  expect(Object.keys(settings).length > 0, () => "the profile changes no setting");
+  expect(Object.keys(settings).length > 0, () => "the tuning profile changes no setting");
   for (const setting of Object.keys(settings)) {
     expect(Object.hasOwn(specs, setting), () => `\`settings()\` does not declare ${setting}`);
   }
@@ -57,10 +58,11 @@ export const profilesCases: readonly ConformanceCase[] = [
       expect(
         names.length <= PROFILES_MAX,
         () =>
-          `the module declares ${names.length} profiles; keep the ${PROFILES_MAX} most useful ones`,
+          `the engine module declares ${names.length} tuning profiles; keep the ` +
+          `${PROFILES_MAX} most useful ones`,
       );
       const duplicate = names.find((name, i) => names.indexOf(name) < i);
-      expect(duplicate === undefined, () => `two profiles are named ${duplicate}`);
+      expect(duplicate === undefined, () => `two tuning profiles are named ${duplicate}`);
       for (const profile of profiles) {
         try {
           expectDeclared(profile, specs);

@@ -129,7 +129,7 @@ async function watch(
         `getMany returned different values, ${firstValue} and ${secondValue}, ` +
         "for two keys written in one batch"
       );
-    if (a < last) return `${first} went backwards from ${last} to ${a}`;
+    if (a < last) return `the value of key ${first} went backwards from ${last} to ${a}`;
     if (a > last) changes++;
     last = a;
     if (reads === 0) port!.postMessage({ text: "watching" } satisfies EngineThreadResponse);

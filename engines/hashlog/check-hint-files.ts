@@ -137,8 +137,8 @@ function checkLiveFile(
     if (!isIntact) {
       return {
         problem:
-          "the file failed verification; opening the store compares all " +
-          "records instead, and no data is lost",
+          "the file failed verification; opening the store compares all records instead to " +
+          "find the newest of each key, and no data is lost",
       };
     }
     if (listed?.every(({ sizeBytes }) => sizeBytes !== undefined) !== true) return {};

@@ -95,6 +95,7 @@ async function rewrite(deps: HashLogCompactionDeps): Promise<number> {
     if (output !== undefined && !output.isListed && !isManifestUnknown) output.discard();
     throw failure;
   }
+  // The log writer must stop tracking the victims' files before they can be closed.
   for (const { file } of victims) await store.writer.forget(file);
   for (const victim of victims) table.retire(victim);
   if (!store.versions.hasSnapshots) table.dropRetired();
@@ -194,7 +195,7 @@ class KeyOrderCopier {
 /** Completes pending writes, or rolls them back, before a step (I1). */
 function resolvePendingWrites({ versions, writer }: MergeContext): void {
   if (versions.hasUndo) writer.writeAll();
-  assert(!versions.hasUndo, "I1: a write can still be rolled back");
+  assert(!versions.hasUndo, "I1: a compaction step began while a write could be rolled back");
 }
 
 /** Step 3: syncs one output, adds it to the manifest, and updates the index. */

@@ -180,7 +180,7 @@ export class HintFileManager {
 }
 
 function publishHint(segment: Segment, writer: HintWriter): void {
-  assert(segment.synced, "I1: cannot publish the hint of an unsynced segment");
+  assert(segment.synced, "I1: cannot publish the hint file of an unsynced segment");
   try {
     writer.publish();
     segment.hintBytes = writer.bytesWritten;

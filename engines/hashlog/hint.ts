@@ -36,7 +36,6 @@ import { formatHintName } from "./segments.ts";
 
 export const HINT_MAGIC = 0x54484252; // "RBHT" in little-endian
 
-// "RBHT" in little-endian
 export const HINT_FORMAT = 2;
 export const HINT_HEAD_BYTES = 12;
 export const HINT_BLOCK_HEAD_BYTES = 8;
@@ -234,7 +233,7 @@ export class HintWriter {
 
   /** Gives the finished file its final name; the segment must be synced. */
   publish(): void {
-    assert(!this.#broken, "I1: cannot publish an abandoned hint");
+    assert(!this.#broken, "I1: cannot publish an abandoned hint file");
     this.#fileSystem.renameSync(this.#path, path.join(this.#dir, formatHintName(this.#id)));
   }
 

@@ -315,7 +315,7 @@ export class MergeJob {
   step(budgetBytes: number, mayWait: boolean): void {
     const { versions, writer } = this.#store;
     if (versions.hasUndo) writer.writeAll();
-    assert(!versions.hasUndo, "I1: a write can still be rolled back");
+    assert(!versions.hasUndo, "I1: a merge step began while a write could be rolled back");
     for (let left = budgetBytes; left > 0 && !this.isDone; ) {
       const before = this.#phase;
       left -= this.#advance(left, mayWait);
@@ -460,6 +460,7 @@ export class MergeJob {
   #drop(): number {
     if (this.#pendingRelease !== undefined) return 0;
     const { writer } = this.#store;
+    // The log writer must stop tracking the victims' files before they can be closed.
     const waits = this.victims.map(({ file }) => writer.forget(file));
     if (waits.every((wait) => wait === undefined)) this.#retire();
     else this.#pendingRelease = Promise.all(waits).then(() => this.#retire());

@@ -251,8 +251,8 @@ export class Compactor {
   }
 
   /**
-   * Builds the in-memory image (table-image.ts) of the next table that reads need, as long as the
-   * entire store fits in the cache.
+   * Builds the in-memory image (table-image.ts) of the next frequently read (hot) table, as long as
+   * the entire store fits in the cache.
    */
   unpackNext(): void {
     const { tree, options, background } = this.#deps;

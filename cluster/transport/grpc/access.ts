@@ -445,6 +445,7 @@ function computeProofs(tokens: string): Secrets {
     .trimEnd()
     .split("\n")
     .map((line) => line.trimEnd());
+  // The prefix is a fixed label for domain separation, and must be the same on all nodes.
   const computeProof = (text: string) => sha256(`of a node\n${text}`).toString("hex");
   return { [PROOF]: computeProof(tokens), [PROOF_OF_LINES]: computeProof(lines.join("\n")) };
 }

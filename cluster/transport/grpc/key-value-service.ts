@@ -358,6 +358,7 @@ export class KeyValueService {
   async #requestWithRetries(message: ClientMessage): Promise<ClientAnswer> {
     const { clock, random, timers } = this.#parts.runtime;
     const endMs = clock.nowMs() + message.timeoutMs;
+    // The outcome of a failed write: `unknown` once any attempt may have taken effect (I1).
     let fate: WriteFate = "not-done";
     let fields = message;
     for (let tries = 1; ; tries++) {
