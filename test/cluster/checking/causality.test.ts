@@ -28,8 +28,9 @@ test("the context returned by a put covers the put and its past, but not other s
   expect(computePasts(text)).toMatchObject({ 3: ["2", "3"] });
 });
 
-test("a reused context name refers to the session's last response, else to all responses", () => {
+test("a reused context name resolves to the session's own context, if it has one", () => {
   const writes = "a?put:x=1 a! a?put:x=2 a!";
+  // Sessions b and c each receive a context named c. Session d does not, so it gets their union.
   const reads = "b?get:x b!=1,2>c c?get:x c!=1>c";
   const found = computePasts(`${writes} ${reads} c?put:x=3<c c! b?put:x=4<c b! d?put:x=5<c d!`);
   expect(found).toMatchObject({ 3: ["1", "3"], 4: ["1", "2", "4"], 5: ["1", "2", "5"] });

@@ -127,7 +127,7 @@ test("a session can span several processes", () => {
   expect(checkSessions(events).guarantees["read-your-writes"].violated).toBe(1);
 });
 
-test("only claimed guarantees cause violations, but all get a rate and an interval", () => {
+test("only claimed guarantees cause violations, but each gets a violation rate", () => {
   const events = parseCompactHistory(
     "a?put:x=1 a! a?get:x a! a?get:x a!=1 a?get:x a!=1 a?get:x a!=1",
   );

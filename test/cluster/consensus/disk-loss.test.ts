@@ -61,7 +61,7 @@ describe("after a disk loss", () => {
     await expect(runWithBug).rejects.toThrow("a-k1");
   });
 
-  test("the new disk stays incomplete while a listed key cannot be recovered", async () => {
+  test("the new disk does not finish recovery while a listed key is unavailable", async () => {
     await SmallCluster.run({ seed, nodes: NODES }, async (cluster) => {
       await writeKeys(cluster, "a");
       cluster.getMachine("n3").kill();

@@ -80,7 +80,9 @@ describe("an electorate", () => {
       for (const index of electorate.members.keys()) {
         const memberBit = 1 << index;
         const groups = [voters, next].filter((group) => group.includes(electorate.members[index]!));
-        // Before or after the change, the member was in quorums of each of its groups alone.
+        // `intersectsQuorumsWith` must return whether the voters in `mask`, excluding this member,
+        // intersect every quorum that contains the member. These are the quorums of the old group
+        // and of the new group, each taken separately.
         const quorumsWithMember = groups.flatMap((group) => {
           const masks = listQuorums(new Electorate({ voters: group }));
           const indexes = [...group].sort().map((name) => electorate.indexOf(name));

@@ -39,13 +39,13 @@ export interface RegisterProcessDeps {
   readonly module: EngineModule;
   readonly getVoters: (node: NodeId, key: string) => VoterLists;
   /**
-   * Sample keys that together have every existing list of voters. If undefined, the registers get
-   * no such lists, and a replacement disk does not refill itself by listing its peers' keys.
+   * One sample key for each distinct list of voters. If undefined, the registers are not given
+   * these lists, and a replacement disk does not refill itself by listing its peers' keys.
    */
   readonly sampleKeys: readonly string[] | undefined;
   /** The number of voters of each key. */
   readonly voters: number;
-  /** Receives background work, so that its failure is reported. */
+  /** Takes the promise of a background task, and reports an error if the promise rejects. */
   readonly watch: (work: Promise<unknown>) => void;
 }
 

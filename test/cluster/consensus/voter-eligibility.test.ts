@@ -100,7 +100,7 @@ describe("the disk handshake", () => {
     expect(a.eligibility.isKnownTo(["b"])).toBe(true);
   });
 
-  test("detects a replacement disk, whose missing records prove nothing until recovery", () => {
+  test("detects a replacement disk, which may be missing records until it recovers", () => {
     const queue: Envelope[] = [];
     const disks = { a: new MemoryDisk(), b: new MemoryDisk(), c: new MemoryDisk() };
     const nodes = ["a", "b", "c"] as const;

@@ -245,7 +245,8 @@ describe("a dead message", () => {
   });
 
   test("from the last peer ends this node's leave, at any point of its final gossip", async () => {
-    // The number of transmissions before the last depends on the cluster size, so try every number.
+    // Each ping makes this node retransmit its leave message. The retransmit limit depends on the
+    // cluster size, so try every number of transmissions before the peer leaves.
     for (let transmitted = 0; transmitted < 20; transmitted++) {
       const me = await startMemberWithPeers("a");
       const left = me.membership.leave();

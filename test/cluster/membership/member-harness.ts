@@ -48,7 +48,10 @@ export class MemberHarness {
   sent: SentDatagram[] = [];
   /** The metadata that this node advertises. */
   meta = NO_META;
-  /** The boot id (process id) in the messages of each simulated node. The default is 1. */
+  /**
+   * The boot id in the messages of each simulated node, which distinguishes the node's successive
+   * processes. The default is 1.
+   */
   boots = new Map<NodeId, number>();
 
   constructor(options: MemberHarnessOptions = {}) {

@@ -111,7 +111,8 @@ describe("a probe", () => {
       return pinged;
     };
     expect(await countPingsWith("acks")).toBeGreaterThanOrEqual(15);
-    // The gaps are one interval, then five after the helpers stayed silent, then eight.
+    // The gap between pings is one probe interval at first, five intervals after the helpers have
+    // stayed silent, and then eight intervals.
     expect(await countPingsWith("silent")).toBeLessThanOrEqual(7);
   });
 

@@ -140,7 +140,7 @@ test("a provider failure is reported, and the request is retried", async () => {
   });
 });
 
-test("skips a new node that never reports, or that stops responding while it joins", async () => {
+test("skips a new node that never reports its load, or goes silent while joining", async () => {
   await runWithAutoscaler({}, {}, async ({ cluster, events, getMembers, sendWrites }) => {
     cluster.silence("n4", true);
     const { ownership } = cluster.nodes.get("n1")!;

@@ -226,7 +226,7 @@ test("a coordinator with a stale ring fails, and learns the ring from the replic
   });
 });
 
-test('pending requests fail at once on a new epoch, with "unknown" only for writes', async () => {
+test("a new epoch fails pending requests at once; only writes may have taken effect", async () => {
   const options = { nodes: { dc1: 4 }, members: 3 };
   await runInCluster(options, async (cluster) => {
     const founding = foundingOwnership("ringbench", cluster.ring, ["n1", "n2", "n3"]);
