@@ -126,8 +126,8 @@ describe("the conformance case for profiles", () => {
   });
 
   test.each<[string, EngineProfile[]]>([
-    ["the module declares 9 profiles", createProfiles(9)],
-    ["two profiles are named good", [good, good]],
+    ["the engine module declares 9 tuning profiles", createProfiles(9)],
+    ["two tuning profiles are named good", [good, good]],
     ["letters, digits and hyphens", [{ ...good, name: "a b" }]],
     ["`why` is empty", [{ ...good, why: " " }]],
     ["changes no setting", [{ ...good, settings: {} }]],

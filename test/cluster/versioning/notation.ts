@@ -32,7 +32,10 @@ export function actor(name: string): Actor {
 
 type EntryNotation = readonly [name: string, counter: number, values: readonly string[]];
 
-/** `{[{a,1,[v1]}],[w]}` is `set([["a", 1, ["v1"]]], ["w"])`. */
+/**
+ * Builds a set. For example, the Erlang term `{[{a,1,[v1]}],[w]}` of the test vectors is written as
+ * `set([["a", 1, ["v1"]]], ["w"])`.
+ */
 export function set(entries: readonly EntryNotation[], anonymous: readonly string[] = []): DvvSet {
   return {
     entries: entries.map(

@@ -13,7 +13,10 @@ import { nodeFileSystem } from "../../../engines/storage/machine.ts";
 import { OWN_ENGINES } from "../support/stores.ts";
 
 const isNightly = process.env.RINGBENCH_NIGHTLY === "1";
-/** Cases that take seconds. For the native stores, which do not change, they run only nightly. */
+/**
+ * Cases that take seconds. The native stores are third-party code that rarely changes, so they run
+ * these cases only nightly.
+ */
 const SLOW_CASES = new RegExp(
   "^(crash|power|randomized|maintenance|stats|reopen|snapshots|limits: a value|" +
     "scans: (a large|bounds|from|among)|batches: 20,000)",
@@ -83,7 +86,8 @@ export async function defineConformanceTests(
         continue;
       test(testCase.name, async () => {
         const result = await runConformanceCase(testCase, module, options);
-        // The only allowed late skip: the suite cannot observe a native store's file I/O.
+        // A case that has started may turn out not to apply for one reason only: the suite cannot
+        // observe a native store's file I/O.
         if (result.outcome === "not-applicable") {
           expect(module.supports.verify).toBe(false);
           expect(result.reason).toMatch(/^inconclusive: the engine writes data\//);

@@ -5,6 +5,6 @@ await defineConformanceTests("lmdb", [
   "supports.verifiesReads is false",
   "supports.verify is false",
   "supports.compact is false",
-  "keys are at least 1 bytes",
-  "keys are at most 1978 bytes",
+  "the engine's keys are at least 1 bytes",
+  "the engine's keys are at most 1978 bytes",
 ]);

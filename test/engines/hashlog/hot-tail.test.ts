@@ -195,6 +195,7 @@ async function writeRandomly(
   }
 }
 
+/** Kills the run at file operation `crashAt`, after the fraction `partial` of it was written. */
 async function runWithKill(
   durability: Durability,
   crashAt: number,

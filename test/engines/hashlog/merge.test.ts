@@ -150,8 +150,8 @@ describe("a merge", () => {
     await inTempDir(async (dir) => {
       const engine = await open(hashlogModule, dir, { settings });
       // The only dead record in the first segment is the victim's, so that segment is merged first.
-      // The merge output contains older records, so the tombstone must be kept as long as it
-      // exists.
+      // The merge output contains older records, so the tombstone must be kept as long as that
+      // output exists.
       await engine.put(bytes("victim"), bytes("alive"));
       for (let i = 0; i < 100; i++) await engine.put(bytes(key(i)), bytes(`${i}${filler}`));
       await engine.compact();

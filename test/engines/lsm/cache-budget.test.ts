@@ -51,7 +51,8 @@ it("table images, shared blocks and per-thread caches together stay within the b
       const totalBytes = imagesBytes + sharedBytes + threads * cache.capacityBytes;
       const label = `seed ${seed}, step ${step}, ${threads} threads`;
       expect(totalBytes, label).toBeLessThanOrEqual(settings.blockCacheBytes);
-      // The lower bound allows for rounding, and for an incomplete set of shared cache frames.
+      // The lower bound allows for rounding: the shared cache holds only complete sets of block
+      // slots.
       expect(totalBytes, label).toBeGreaterThan(0.8 * settings.blockCacheBytes);
       expect(cache.usedBytes, label).toBeLessThanOrEqual(cache.capacityBytes);
       if (threads > 1 && images.length > 1) stepsWithImages++;

@@ -1,5 +1,6 @@
 // Checks that a checkpoint is all or nothing: a failed one leaves an empty folder, which the next
-// attempt can use. An error is injected at each mutating file system call in turn.
+// attempt can use. An error is injected at each mutating file system call in turn. `partial` is the
+// fraction of its bytes that a failing write still stores.
 
 import { expect, it } from "vitest";
 import { EngineError } from "../../../engines/errors.ts";

@@ -1,7 +1,7 @@
 // Checks that closing the engine or killing the process during background work loses no data and
 // leaves no stray files, and that work requested before a close does nothing after it. The engine
-// is closed at each stage of inline work and while the worker is busy, and a process is killed
-// while its worker compacts.
+// is closed at each stage of inline work (background work that runs on the main thread) and while
+// the worker is busy, and a process is killed while its worker compacts.
 
 import { spawn } from "node:child_process";
 import path from "node:path";

@@ -18,6 +18,7 @@ async function collectMarks(seed: number): Promise<Record<string, number>> {
     faults: [],
     boot: (runtime, watch) => ({
       async start() {
+        // `watch` reports a rejected background promise as an error of the run.
         const engine = await openStore(modules.get(runtime.nodeId)!, runtime, watch);
         const value = new Uint8Array(300);
         const write = async (count: number): Promise<void> => {

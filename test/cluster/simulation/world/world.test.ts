@@ -134,6 +134,7 @@ describe("a simulated world", () => {
           files.makeDirSync("/d");
           const file = files.openSync("/d/f", "write");
           file.writeSync(new Uint8Array(1), 0, 1, 0);
+          // `watch` reports a rejection as an error of the run, unless a crash caused it.
           watch(file.sync().then(() => note("sync")));
         });
       },

@@ -52,6 +52,7 @@ describe("a frame", () => {
   });
 
   test("can carry extra fields, which are left to the protobuf library", () => {
+    // `welcome` is the description of the cluster that a node first sends to a client.
     const frame = encodeFields({ addresses: ADDRESSES, welcome: "w" });
     expect(readFrame(frame)).toMatchObject({ hasFields: true, found: [] });
     expect(decodeFields(frame)).toMatchObject({ addresses: ADDRESSES, welcome: "w" });
