@@ -32,6 +32,7 @@ export class PlanProcess {
   readonly follower: Follower;
   steward: Steward | undefined;
   readonly #runtime: Runtime;
+  /** Takes the promise of a background task, and reports an error if the promise rejects. */
   readonly #watch: (work: Promise<unknown>) => void;
   readonly #options: PlanProcessOptions;
   #readyAtMs = 0;

@@ -90,6 +90,7 @@ class OwnershipChecker {
 
   readonly #members = new Map<number, readonly NodeId[]>();
 
+  /** Records the members that must adopt this ownership's epoch. */
   proposed(ownership: Ownership): void {
     this.#members.set(ownership.epoch, listChangeMembers(ownership));
   }

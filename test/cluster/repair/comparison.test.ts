@@ -220,7 +220,8 @@ describe("an exchange", () => {
     network.send = (from, to, payload) => {
       const request = decodeRepairMessage(payload);
       if (from === "a" && request.kind === "sums") {
-        // A third node responds first, claiming that the partition is empty.
+        // A third node responds first, claiming that the partition is empty and that it is missing
+        // no data ("whole").
         const response = encodeRepairMessage({
           kind: "sumsAnswer",
           number: request.number,

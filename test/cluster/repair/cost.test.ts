@@ -27,7 +27,8 @@ function createRecordFactory(node: EntropyNode, number: number): (i: number) => 
   return (i) => {
     const written = node.policy.update(undefined, {
       request: { client: 2 ** 45 + i, number },
-      // Each `number` gives a different event, so the new version is a sibling of earlier ones.
+      // Each `number` gives a different actor epoch, so the new version is a sibling of earlier
+      // ones.
       actor: { node: node.id, epoch: 2 ** 44 + number * 2 ** 30 + i },
       nowWallMs: 1,
       value: bytes("value"),

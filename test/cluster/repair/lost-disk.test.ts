@@ -96,7 +96,8 @@ test.each([
         files.openSync(`${store}/data/${name}`, "create").closeSync();
       expect(files.existsSync(`${store}/WHOLE`)).toBe(true);
       machine.disk.kill();
-      // No data can be copied yet, but a second start finds the files of a new, empty engine.
+      // With the other replicas down, n2 cannot copy any data yet. Its first start creates the
+      // files of an empty engine, which a second start must not mistake for the lost data.
       for (const node of ["n1", "n3"]) cluster.setBelievedUp(node, false);
       for (let start = 0; start < restarts; start++) {
         if (start > 0) machine.kill();

@@ -25,7 +25,7 @@ const PLANTED: readonly (readonly [string, string])[] = [
   ["entropy-one-way", "replicas converge"],
   // A scan of the index drops the last entry of each chunk.
   ["entropy-page-short", "a pull copies every key"],
-  // A leaf is compared where the sum of a subtree should be.
+  // The hash of a single leaf is compared instead of the sum of a subtree.
   ["entropy-coarse-wrong", "trees of different depth list only the leaves that differ"],
 ];
 

@@ -105,6 +105,7 @@ export class SmallNetwork {
     }
   }
 
+  /** Records the error if a background task rejects, so that `runUntil` rethrows it. */
   watch(work: Promise<unknown>): void {
     work.catch((error: unknown) => this.errors.push(error));
   }

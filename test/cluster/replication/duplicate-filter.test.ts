@@ -36,7 +36,8 @@ describe("duplicate messages", () => {
     filter.isDuplicate(9, toRequestNumber(highest));
     let tooOld = 0;
     for (let i = 0; i < 20_000; i++) {
-      // Sequence numbers are skipped, sometimes many at once, and arrive up to 300 late.
+      // Sequence numbers are skipped, sometimes many at once, and a late message is up to 300
+      // numbers below the highest so far.
       const isJump = random.nextBelow(500) === 0;
       const offset = isJump ? random.nextBelow(600) : 30 - random.nextBelow(330);
       const sequence = highest + offset;

@@ -113,7 +113,8 @@ describe("hints", () => {
           refused++;
         });
       }
-      // Hints stored for replicas that were merely slower than the rejection are delivered at once.
+      // A failed write may also leave hints for replicas that are up but had not responded yet.
+      // Wait until those hints have been delivered.
       await cluster.sleep(1500);
       const { pending, refused: counted } = sumHintCounters(cluster);
       expect(pending).toBeLessThanOrEqual(3 * 4);

@@ -1,5 +1,5 @@
-// A single replica: dropping a key, which gets a new actor epoch (the incarnation in its version
-// vector) if it is written again, and concurrent writes.
+// Tests a single replica: dropping a key, and concurrent writes. A dropped key that is written
+// again gets a new actor epoch (the replica's incarnation in the key's version vector).
 
 import { expect, test } from "vitest";
 import { Replica } from "../../../cluster/replication/replica.ts";

@@ -27,7 +27,8 @@ function expectValidRing(ring: Ring, { replicas }: PlacementRules): void {
 }
 
 describe("each node's share is proportional to its capacity", () => {
-  // A node of mean capacity gets 256 partitions.
+  // A node of mean capacity gets 256 partitions. `heaviest` and `lightest` are the highest and the
+  // lowest ratio of a node's share to its target.
   test.each([
     [2048, [1, 1, 1, 1, 1, 1, 1, 1]],
     [2048, [0.25, 0.5, 0.75, 1, 1, 1.25, 1.5, 1.75]],
@@ -119,7 +120,7 @@ describe("data centres", () => {
     expectValidRing(ring, rules);
   });
 
-  test("all cede partitions to a node that joins any one, and little else moves", () => {
+  test("all give partitions to a node that joins one of them, and little else moves", () => {
     const strategy = fixedPartitions(1024);
     const first = plan(undefined, nodes, rules, strategy, new Random(1));
     const joined = [...nodes, { id: "new", capacity: 1, rack: "rack1", dc: "b" }];

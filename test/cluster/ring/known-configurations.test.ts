@@ -11,7 +11,10 @@ import type { Ring, RingNode } from "../../../cluster/ring/ring.ts";
 import { Random } from "../../../workloads/random.ts";
 import { countVnodes, createEvenRing, createRacks, listOwners } from "./clusters.ts";
 
-/** Counts the repeats of the middle one of 2n - 1 labels, over all windows of n that contain it. */
+/**
+ * `around` has 2n - 1 labels (node or rack names). Counts how often the middle label occurs again,
+ * summed over all windows of n consecutive labels that contain the middle one.
+ */
 function countCollisions(around: readonly unknown[], n: number): number {
   const middle = around[n - 1];
   let count = 0;

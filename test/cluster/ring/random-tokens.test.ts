@@ -81,7 +81,7 @@ test("a ring that grows one node at a time stays near the bound", () => {
     heaviest.push(last.imbalance.replicas.heaviest);
   }
   // Cassandra's bound is for adding all nodes at once. Incremental growth sometimes exceeds it
-  // slightly, so this uses 5 instead of 4.
+  // slightly, so this test uses c = 5 instead of 4.
   expect(Math.max(...heaviest)).toBeLessThanOrEqual(1 + 5 / (16 * 3));
 });
 
@@ -140,7 +140,7 @@ test("nodes with unchanged capacity keep their tokens, regardless of rounding", 
 });
 
 describe("many racks and data centres", () => {
-  test("the only node of a new rack is in every preference list if racks equal replicas", () => {
+  test("with as many racks as replicas, a rack's only node is in every preference list", () => {
     const strategy = randomTokens(16);
     const rules = { replicas: { a: 3, b: 1 } };
     const two = [...createRacks([3, 3]), ...createRacks([2], "b")];

@@ -102,7 +102,8 @@ describe("the checker of response metadata", () => {
     const shape: SimulatedCluster = { ...others, ...createShapeSettings(quorum, write), ringNodes };
     const ring = planClusterRing(shape, new Random(1));
     const key = "k";
-    // History events follow Jepsen: `f` is the operation, and "info" means an unknown outcome.
+    // History events follow Jepsen: `f` is the operation, and "info" means an unknown outcome. In
+    // the response below, `call` and `completion` are the history indexes of these two events.
     const history: HistoryEvent[] = (["invoke", "ok"] as const).map((type, index) => {
       return { index, time: index, process: 0, type, f: "put", key, value: "a:1", siblings };
     });
@@ -118,7 +119,6 @@ describe("the checker of response metadata", () => {
       requestSettings: shape.requestSettings,
       answeredBy: { ...pick(primaries, other), dcs: ["dc1"] },
     };
-    // In the response, `call` and the completion are the history indexes of its two events.
     return checkResponseMetadata(
       { answers: [response], history, rings: [ring] },
       shape,

@@ -49,7 +49,7 @@ const CHECKER_BY_BUG: Readonly<Record<string, string>> = {
   "wall-clock": "answers", // Last-write-wins uses only the wall clock.
 };
 
-/** Bugs that are caught within the first few short seeds. */
+/** Bugs that are caught within the first few seeds, even in a short run. */
 const QUICK_BUGS = ["ack-after-one", "hints-forgotten", "read-one-less"];
 
 /** Returns the first of `seedsMax` seeds in which the bug's checker catches it, or undefined. */

@@ -37,7 +37,7 @@ describe("the default scenario", () => {
     expect((await run({ seeds: [8] })).digest).not.toBe(first.digest);
   });
 
-  test("violates no guarantee in a few short seeds", async () => {
+  test("violates no guarantee in short runs of a few seeds", async () => {
     const { violations, checked, operations, virtualHours } = await run({
       seeds: upTo(isNightly ? 8 : 4),
     });

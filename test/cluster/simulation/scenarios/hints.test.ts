@@ -8,8 +8,8 @@ import { Random } from "../../../../workloads/random.ts";
 import { isNightly, runScenario, upTo } from "../run-scenario.ts";
 
 /**
- * For each bug, the first short seed that exposes it, and a checker that catches it in that seed.
- * The checkers:
+ * For each bug, the first seed that exposes it in a short run, and a checker that catches it in
+ * that seed. The checkers:
  *  - "hints": hints survive a crash, and are deleted only after delivery.
  *  - "copies": each write is on as many replicas as acknowledged it.
  *  - "hint-bounds": the limits and the expiry time of hints are honoured.

@@ -74,8 +74,8 @@ describe("the membership scenario", () => {
     for (const counts of Object.values(measures.counts as Record<string, Record<string, number>>)) {
       expect(counts.found).toBe(counts.deaths);
     }
-    // On average some member probes a dead one after 1.6 intervals (SWIM, section 3.1) of at most
-    // one second each. The checkers above use the worst-case bounds.
+    // On average, a dead member is first probed after 1.6 probe intervals (SWIM, section 3.1), each
+    // of at most one second. The scenario's checkers use the worst-case bounds instead.
     const metrics = membershipScenario.computeMetrics!(measures.counts!) as Readonly<
       Record<string, { readonly firstSuspectMs: number }>
     >;
