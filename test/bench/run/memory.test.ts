@@ -30,7 +30,7 @@ function runInChildProcess(run: PlannedRun) {
 }
 
 test.runIf(canLimitMemory())(
-  "an engine runs within its memory limit, or the error names it (needs control groups)",
+  "an engine runs within its memory limit, or fails if over it (needs control groups)",
   async () => {
     const { cluster: _, ...run } = createTestRun(createClusterSpec(1, 1), { target: "engine" });
     const row = await runInChildProcess({ ...run, memoryBytes: 2 ** 30 });

@@ -71,7 +71,8 @@ test("the stopping rule receives the round count and time, and ends the schedule
 
 test("trials of one group start each run together, even if one trial is slow", async () => {
   const { scheduler, log, createTrial } = setUp();
-  // Trials that demand the same group run concurrently, if their bytes fit the capacity.
+  // Trials with the same `group` run concurrently, if the sum of their `bytes` fits the scheduler's
+  // capacity.
   const demand = { group: "", bytes: 0 };
   const trials = [createTrial("slow", yieldToEventLoop), createTrial("fast")];
   await scheduler.run({ planRound: () => trials.map((trial) => ({ ...trial, demand })) });

@@ -69,7 +69,7 @@ describe("a plan", () => {
   });
 });
 
-test("each repeat starts with a different setting, whose engines run together", async () => {
+test("repeats rotate the order of value sizes, and engines run together at each size", async () => {
   const fake = createFakeExecutor();
   const { out } = await cliWith(
     fake,

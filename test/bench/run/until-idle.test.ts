@@ -142,7 +142,7 @@ test("debt that only further writes can reduce is not waited for", () => {
   expect(getDrainableDebtBytes({ supports: memoryModule.supports, stats })).toBe(5);
 });
 
-test("settling ends when the engine reports zero compaction debt", async () => {
+test("the wait for compactions ends when the engine reports zero compaction debt", async () => {
   let debtBytes = 20;
   const engine = {
     supports: memoryModule.supports,

@@ -17,7 +17,7 @@ test("computeWilsonInterval matches published Wilson score intervals", () => {
   }
 });
 
-test("the interval is [0, 1] without samples, and ends at 1 if all samples count", () => {
+test("the interval is [0, 1] without samples, and ends at 1 for a proportion of 1", () => {
   expect(computeWilsonInterval(0, 0)).toEqual([0, 1]);
   expect(computeWilsonInterval(5, 5)[1]).toBe(1);
 });

@@ -11,8 +11,8 @@ const KEY = new TextEncoder().encode("key");
 const VALUE = new Uint8Array(20);
 const CLIENTS = 12;
 /**
- * One extra client acts only once in this many steps, so the other clients write many times during
- * each of its operations.
+ * One extra client acts only once every `SLOW_STEPS` steps, so the other clients write many times
+ * during each of its operations.
  */
 const SLOW_STEPS = 300;
 const STEPS = 6000;

@@ -322,7 +322,7 @@ describe("with a store that keeps siblings", () => {
     expect(oracle.computeStaleness()).toMatchObject({ staleReads: 0, ownWritesMissed: 0 });
   });
 
-  test("only a read that returns the deleted value misses a delete", () => {
+  test("a delete counts as missed only by a read that returns the deleted value", () => {
     const { oracle, write, read } = setUp(true);
     const first = write(ANN);
     const seen = [ANN, BOB, CAT].map((client) => {

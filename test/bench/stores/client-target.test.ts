@@ -353,6 +353,7 @@ describe("a store that rejects writes", () => {
     },
   );
 
+  // STORE_FOREIGN means that the key space contains data that ringbench did not write.
   test.each(["STORE_PASSWORD", "STORE_FOREIGN"] as const)(
     "%s always ends the run",
     async (code) => {
@@ -360,6 +361,7 @@ describe("a store that rejects writes", () => {
     },
   );
 
+  // STORE_LOST means a lost connection, and STORE_REPLICAS that too few replicas responded.
   test.each(["STORE_LOST", "STORE_TIMEOUT", "STORE_UNREACHABLE", "STORE_REPLICAS"] as const)(
     "%s never ends the run",
     async (code) => {

@@ -86,8 +86,8 @@ class ManualTimer implements Timer {
 
 /**
  * Wraps a fake target and schedules the faults, by default at 5 s. A fault's `of` lists the nodes
- * that it affects. `checked` is the client and the write history that recovery probes the store
- * with.
+ * that it affects. Recovery uses the client and the written keys in `checked` to test whether the
+ * store responds.
  */
 function injectCommandFaults(faults: readonly Partial<RunFault>[], checked?: CheckedStore) {
   const timer = new ManualTimer();

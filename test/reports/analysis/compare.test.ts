@@ -37,7 +37,7 @@ describe("compare", () => {
     [[140, 170, 55], "inconclusive"],
     // The interval excludes 1, but the ratio may be on either side of the margin.
     [[103.5, 209, 52.4], "inconclusive"],
-  ])("rates %j as %s against a baseline on a drifting machine", (a, verdict) => {
+  ])("classifies %j as %s against a baseline on a drifting machine", (a, verdict) => {
     expect(compareValues(a, [100, 200, 50]).verdict).toBe(verdict);
   });
 

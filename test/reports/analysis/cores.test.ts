@@ -40,7 +40,7 @@ test("each core count is compared with the lowest core count", () => {
   ]);
 });
 
-test("runs that are noisy, equivalent, too few or too short show no gain", () => {
+test("no gain is reported for runs that are noisy, equivalent, too few or too short", () => {
   const describeScaling = (...more: Row[]) =>
     describeCoreScaling(buildSets([...SINGLE_CORE_RUNS, ...more]));
   expect(describeScaling()).toEqual([]);

@@ -35,7 +35,7 @@ describe("the subjects of a report", () => {
     ]);
   });
 
-  test("have the same name in all results, and equal settings are adjacent", () => {
+  test("keep their names across results, and are listed together by setting", () => {
     const one = makeResult([makeQuorumRow({ r: 1, w: 1 })]);
     const two = makeResult([makeQuorumRow({ r: 2, w: 1 }), makeQuorumRow({ r: 1, w: 1 })]);
     expect(listSubjectNames([one, two])).toEqual([

@@ -102,7 +102,7 @@ describe("the quorum panel of the HTML report", () => {
     expect(section).toMatch(/Predictions are off by 0\.\d+ percentage points \(RMSE\)/);
   });
 
-  test("has no column for a setting of only one store, and shows R+W>N for levels", () => {
+  test("omits columns that apply to one store only, and shows R+W>N for named levels", () => {
     const rows = makeMixedRows({}).map((row) => {
       return row.cluster === undefined ? row : { ...row, staleness: result.rows[0]!.staleness! };
     });

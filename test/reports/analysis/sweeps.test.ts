@@ -44,7 +44,7 @@ test("a sweep has one line per engine and one point per value, in ascending orde
   expect(describeSweeps(two), "two values are too few for a sweep").toEqual([]);
 });
 
-test("other settings get separate lines, and a second swept setting separate charts", () => {
+test("an unswept setting splits the lines; a second swept setting splits the charts", () => {
   const settings = ["true", "false"].flatMap((tiered) => {
     return SIZES.flatMap((valueBytes) => {
       return [1, 2, 3, 4].map((clients) => ({ "lsm.tiered": tiered, valueBytes, clients }));
@@ -85,7 +85,7 @@ test("a value at which all runs failed becomes a gap, with the reason", () => {
   ]);
 });
 
-test("rows that are calculated, not measured, form a sweep despite differing samples", () => {
+test("computed rows form one sweep, even if their numbers of sampled rings differ", () => {
   const rows = [1, 10, 100].map((tokens) => {
     // `rings` is the number of sampled token rings, and `figures` holds the calculated metrics.
     const factors = { strategy: "plain-random", tokens, rings: 101 - tokens };

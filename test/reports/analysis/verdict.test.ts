@@ -99,7 +99,7 @@ describe("a ranking", () => {
     expect(verdict!.compare(lmdb!, harness!)).toBeUndefined();
   });
 
-  test("includes compactions, even if an unusable store does not report them", () => {
+  test("counts compaction time, even if an unranked store does not report it", () => {
     const createSettledRuns = (engine: string, rate: number, opsPerSec: number) => {
       return createRuns(engine, [rate, rate, rate], { settled: { ms: 1, opsPerSec } });
     };
@@ -322,7 +322,7 @@ describe("the verdict over several comparison sets", () => {
     expect(formatVerdict(rows)).toBe("hashlog led in all 3 ranked comparisons: a, b, c.");
   });
 
-  test("counts the sets of each leader, and the tied and unranked sets", () => {
+  test("counts each store's wins, and the tied and unranked sets", () => {
     const rows = [
       ...createRunsLedBy("hashlog", "a"),
       ...createRunsLedBy("hashlog", "b"),
@@ -352,7 +352,8 @@ describe("the verdict over several comparison sets", () => {
       ]),
     ).toContain("hashlog led in 1 (a)");
     expect(formatVerdict([...createTiedRuns("b"), ...createTiedRuns("c")])).toBe(
-      "No store led: the best are equivalent (within 5 %) in both ranked comparisons.",
+      "No store was clearly the fastest: the best are equivalent (within 5 %) in both " +
+        "ranked comparisons.",
     );
   });
 

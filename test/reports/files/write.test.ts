@@ -51,7 +51,7 @@ describe("writeReport", () => {
     ]);
   });
 
-  test("writes an interval log that sums to the row, tagged by operation", async () => {
+  test("writes an interval log, tagged by operation, whose totals match the row", async () => {
     const row = makeRow();
     const paths = await writeReport(dir, [makeResult([row])]);
     const summary = summarizeLog(readFileSync(paths.hlogs[0]!, "utf8"));

@@ -60,7 +60,7 @@ describe("the V2 encoding", () => {
     expect(decode(fromHex(empty)).totalCount).toBe(0);
   });
 
-  test("gives the same maximum and sum without decoding, even across layouts", () => {
+  test("decodeMaxValue and addBase64 match max and add(), even across layouts", () => {
     for (const significantDigits of [2, 3]) {
       for (const values of [[], [0], [42, 5e6, 7e9]]) {
         const histogram = recordAll(values, { significantDigits });

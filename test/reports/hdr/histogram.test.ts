@@ -76,6 +76,7 @@ describe("HistogramDataAccessTest: one stall of 100 s among 10,000 fast samples"
   });
 });
 
+// `testGetValueAtPercentileExamples` is a test in HdrHistogram's Java library.
 describe("percentiles", () => {
   test("are accurate to one ulp of the rank (testGetValueAtPercentileExamples)", () => {
     const two = recordAll([1, 2], fixedRange);

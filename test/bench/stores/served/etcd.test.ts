@@ -123,7 +123,7 @@ describe.skipIf(!hasProgram(process.env, ["etcd"]))("the etcd store (needs etcd)
     }
   });
 
-  test("a password without a user name is ignored, since it is for another store", async () => {
+  test("a password in an address without a user name is ignored", async () => {
     const store = await connect({}, `etcd://:secret@127.0.0.1:${port}`);
     expect(await store.owner()).toBe("nobody");
     await store.close();

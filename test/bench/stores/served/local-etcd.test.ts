@@ -12,8 +12,8 @@ import { hasProgram } from "../../../skips/skips.ts";
 import { pause } from "../../../support/pause.ts";
 
 // Tests the etcd members that ringbench starts locally. `cut` partitions a member from the others,
-// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
-// `keeps` preserves the data after closing.
+// which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. `promote`
+// makes a member the leader. The option `keeps` preserves the data after closing.
 
 const KEY = btoa("key");
 

@@ -147,7 +147,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       expect(second.address).toBe(first.address);
       expect(await getAll(await connect(second.address))).toEqual([7]);
       await second.close();
-      // A primary with two replicas would use the same server names.
+      // A standalone primary with two replicas would use the same server names, but must not open
+      // the cluster's data.
       await expect(startLocalRedis(dir, { replicas: 2 }, SYSTEM_TIME)).rejects.toMatchObject({
         code: "STORE_FOREIGN",
         message: expect.stringMatching(

@@ -15,7 +15,8 @@ import { isPortOpen, watchListener } from "../../../support/free-port.ts";
 
 // Tests the Redis servers that ringbench starts locally. `cut` partitions a server from the others,
 // which requires the option `canCut`, and `recover` undoes kills, pauses and partitions. The option
-// `keeps` preserves the data after closing.
+// `keeps` preserves the data after closing. STORE_FOREIGN means that the directory contains data
+// that does not belong to these servers.
 
 const SYSTEM_TIME = { clock: systemClock, timer: systemTimer };
 const KEY = new Uint8Array([1]);

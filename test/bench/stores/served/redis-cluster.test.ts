@@ -109,7 +109,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       await store.close();
     });
 
-    test("a key in a migrating slot is written to the importer, with or without WAIT", async () => {
+    test("a key in a migrating slot goes to the importing node, with or without WAIT", async () => {
       const key = Buffer.from("k");
       const slot = `${await sendCommand(port, "CLUSTER", "KEYSLOT", "ringbench:case:k")}`;
       const ids = await Promise.all(primaries.map((each) => sendCommand(each, "CLUSTER", "MYID")));
