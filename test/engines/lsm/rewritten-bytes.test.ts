@@ -64,8 +64,9 @@ class ModelStore {
       if (plan === undefined) return;
       // Each plan writes at least one byte.
       if (round > 1000) expect.fail(`${what}: compaction does not terminate`);
-      // Parts that are split by key range write the same bytes as a single merge. Other parts have
-      // unrelated tables between them, and must be merged separately.
+      // A large plan is divided into parts. Parts that are split by key range write the same bytes
+      // as a single merge. Other parts have unrelated tables between them, and must be merged
+      // separately.
       const isDivided = plan.parts !== undefined && plan.parts[0]!.range === undefined;
       for (const { groups } of isDivided ? plan.parts! : [plan]) {
         const inputs = groups.flat();
@@ -76,6 +77,7 @@ class ModelStore {
     }
   }
 
+  /** `splits` is whether the output is split into several tables. */
   #merge(inputs: readonly Table[], splits: boolean): Table[] {
     const parts = inputs.map((table) => this.#keys.get(table)!);
     const keys = sortUnique(concatKeys(parts));

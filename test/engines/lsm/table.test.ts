@@ -46,7 +46,7 @@ function createUnpackedTable(entries: readonly Entry[], options?: TableOptions):
   let step = steps.next();
   while (step.done !== true) step = steps.next();
   table.installImage(step.value.image!);
-  // Once `map()` has loaded the index, the table no longer needs its file.
+  // Once the index and the filter are loaded, the table no longer needs its file.
   table.loadIndexAndFilter();
   table.file.closeSync();
   return table;

@@ -42,7 +42,10 @@ export class PolicyModel {
   readonly #free: number[] = [];
   /** The numbers of released pages whose memory is kept for reuse. */
   readonly #spare: number[] = [];
-  /** The bytes that may be kept from the next evicted pages. Each eviction adds half a page. */
+  /**
+   * The budget, in bytes, for records that survive the eviction of their page. Each eviction adds
+   * half a page to it.
+   */
   #credit = 0;
   /** The number of slots in the ghost table, which has the hashes of recently evicted keys. */
   #ghostCells = 1024;

@@ -3,13 +3,13 @@ import { LiveKeys } from "../../../engines/verify/live-keys.ts";
 import { Random } from "../../../workloads/random.ts";
 
 test.each([
-  ["that fit in the table", 1024, 1],
+  ["that fit in the hash table", 1024, 1],
   ["that need several passes", 64, 8],
 ])("the count of live keys %s matches a Map", (_, slots, passesMin) => {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new Random(seed);
-    // Sequence numbers come in any order. `older` holds the keys of a table that is older than the
-    // log.
+    // Sequence numbers come in any order. `older` holds the keys of an SSTable that is older than
+    // the log.
     const records = Array.from({ length: 2000 }, (_, i) => {
       const key = new TextEncoder().encode(`key ${random.nextBelow(700)}`);
       return { key, sequence: ((i * 7919) % 2003) + 1, isPut: random.nextBelow(3) > 0 };

@@ -1,5 +1,5 @@
 // A file in which every write is synced is padded with zeros after its logical end until it is
-// closed.
+// closed. The second argument of `expectAppends` declares that every write is synced.
 
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";

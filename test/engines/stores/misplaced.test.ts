@@ -29,37 +29,40 @@ function concat(...parts: readonly Uint8Array[]): Uint8Array {
 }
 
 describe.each(OWN_ENGINES)("$name", (module) => {
-  it.each(MODES)("at %s, closed %s: never reads appended bytes as data", async (level, clean) => {
-    const store = await buildTinyStore(module, level, clean, COUNT);
-    const random = createXorshift(SEED);
-    for (const [name, content] of store.files) {
-      const junk = Uint8Array.from({ length: 700 }, () => random(256));
-      const tails: [string, Uint8Array][] = [
-        ["one byte", Uint8Array.of(7)],
-        ["junk", junk],
-        ["zeros", new Uint8Array(4096)],
-        ["zeros of unaligned length", new Uint8Array(4097)],
-        ["its own last bytes", content.slice(-100)],
-        ["its own bytes", content],
-      ];
-      for (const [tail, bytes] of tails) {
-        const what = `${name} with ${tail} appended`;
-        const { outcome } = await checkDamagedStore(
-          store,
-          replaceFile(store, name, concat(content, bytes)),
-          what,
-        );
-        expect(outcome, what).not.toBe("prefix");
-        // A crash may leave a partial write or preallocated space after the data. Neither is
-        // corruption.
-        const isHarmless = name === store.openFile && tail !== "its own bytes";
-        if (isHarmless) expect(outcome, what).toBe("right");
+  it.each(MODES)(
+    "at %s, clean close %s: never reads appended bytes as data",
+    async (level, clean) => {
+      const store = await buildTinyStore(module, level, clean, COUNT);
+      const random = createXorshift(SEED);
+      for (const [name, content] of store.files) {
+        const junk = Uint8Array.from({ length: 700 }, () => random(256));
+        const tails: [string, Uint8Array][] = [
+          ["one byte", Uint8Array.of(7)],
+          ["junk", junk],
+          ["zeros", new Uint8Array(4096)],
+          ["zeros of unaligned length", new Uint8Array(4097)],
+          ["its own last bytes", content.slice(-100)],
+          ["its own bytes", content],
+        ];
+        for (const [tail, bytes] of tails) {
+          const what = `${name} with ${tail} appended`;
+          const { outcome } = await checkDamagedStore(
+            store,
+            replaceFile(store, name, concat(content, bytes)),
+            what,
+          );
+          expect(outcome, what).not.toBe("prefix");
+          // A crash may leave a partial write or preallocated space after the data. Neither is
+          // corruption.
+          const isHarmless = name === store.openFile && tail !== "its own bytes";
+          if (isHarmless) expect(outcome, what).toBe("right");
+        }
       }
-    }
-  });
+    },
+  );
 
   it.each(MODES)(
-    "at %s, closed %s: returns no wrong data if files are swapped",
+    "at %s, clean close %s: returns no wrong data if files are swapped",
     async (level, clean) => {
       const store = await buildTinyStore(module, level, clean, COUNT);
       const names = [...store.files.keys()];
@@ -76,7 +79,7 @@ describe.each(OWN_ENGINES)("$name", (module) => {
   );
 
   it.each(MODES)(
-    "at %s, closed %s: never reads a misplaced block as data",
+    "at %s, clean close %s: never reads a misplaced block as data",
     async (level, clean) => {
       const store = await buildTinyStore(module, level, clean, COUNT);
       for (const [name, content] of store.files) {

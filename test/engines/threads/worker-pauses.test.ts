@@ -20,7 +20,6 @@ const VALUE = new Uint8Array(1000);
 async function detectPause(dir: string, paceOfJob: Pace): Promise<boolean> {
   const image = LogImage.allocate(2 ** 24);
   let endOffset = LOG_HEADER_BYTES;
-  // `encodeWithoutChecksum` encodes a log record without its checksum.
   for (let i = 1; i < 16_000; i++) {
     endOffset += encodeWithoutChecksum(
       image.buffer,

@@ -392,7 +392,7 @@ test("a table with a damaged index, filter, tail or footer is recovered by check
   }
 });
 
-test("the filter narrows the report of stale values hidden by a damaged block", async () => {
+test("a table's filter narrows down which values a damaged block may have left stale", async () => {
   const disk = new MemoryDisk();
   const settings = { ...getSmallFileSettings(LSM), level0Trigger: 12, largeValueBytes: 1000 };
   const engine = await open(LSM, DIR, { fileSystem: disk.mount(), settings });
