@@ -233,7 +233,7 @@ describe.skipIf(!hasProgram(process.env, ["db_bench"]))(
       expect(kinds.sort()).toEqual(["READ", "SCAN", "UPDATE"]);
     });
 
-    test("reads in a later process do not repeat the key sequence of the fill", async () => {
+    test("random reads miss 1/e of the keys, as their seed differs from the fill's", async () => {
       const benchmarks = ["--benchmarks", "fillrandom,compact,readrandom"];
       const { result } = await compare("--db-bench", "--records", "20000", ...benchmarks);
       const row = result.rows.find((candidate) => {

@@ -47,8 +47,8 @@ function prepareCases(
  */
 const LEVELS = isNightly ? (["os", "group", "sync"] as const) : (["os", "group"] as const);
 /**
- * The number of cases per fault in the nightly run, for two durability levels together. Regular
- * runs try only a few.
+ * The number of cases per fault in the nightly run. Each durability level runs half of this number.
+ * Regular runs try only a few cases.
  */
 const NIGHTLY_CASE_COUNTS: Partial<Record<FaultName, number>> = {
   "changed byte": 300_000,
@@ -63,6 +63,7 @@ describe.each(["hashlog", "lsm", "memory"])("%s", (name) => {
       const targetCases = isNightly ? (NIGHTLY_CASE_COUNTS[fault] ?? 10_000) / 2 : 25;
       let tried = 0;
       // Once every position has been tried, the next seed damages each position in a different way.
+      // `possible` is the number of cases for one seed, and `what` describes a case.
       for (let seed = SEED; tried < targetCases; seed++) {
         const cases = await prepareCases(module, durability, seed);
         const { possible } = cases.getScope(fault);

@@ -186,6 +186,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))(
   "faults injected through recorded system calls (needs strace)",
   () => {
     test("an engine that acknowledges before syncing loses writes on power loss", async () => {
+      // This engine uses durability `os`, which never syncs, whatever level was requested.
       const hasty = path.join(root, "hasty.mjs");
       const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
       fs.writeFileSync(
@@ -203,7 +204,7 @@ describe.skipIf(!hasProgram(process.env, ["strace"]))(
       expect(await runFault(hasty)).toBeGreaterThan(0);
     });
 
-    test("an engine that acknowledges before writing loses data in each fault", async () => {
+    test("an engine that acknowledges before writing loses data under each fault", async () => {
       const late = path.join(root, "late.mjs");
       const sqlite = JSON.stringify(path.resolve("engines/native/sqlite.ts"));
       // Each write is deferred until the next call, and its error is swallowed.

@@ -62,7 +62,7 @@ describe("a rate that changes", () => {
     ]);
   });
 
-  test("is followed by Poisson arrivals", () => {
+  test("also applies to Poisson arrivals", () => {
     const counts = countPerSecond({ arrivals: "poisson", change: ramp }, 12);
     counts.forEach((count, second) => {
       const expected = Math.min(3000, 1100 + 200 * second);

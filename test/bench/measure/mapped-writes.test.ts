@@ -43,7 +43,7 @@ procTest("mapped and written bytes count once, across truncations (needs /proc)"
 });
 
 test.each(["memory", "hashlog", "lsm"])(
-  "the runner notices a few small puts to %s, and waits for them to settle",
+  "settle notices a few small puts to %s, and syncs the store",
   async (name) => {
     await inTempDir(async (dir) => {
       const engine = await openEngine(name, { dir, durability: "os" });
@@ -61,7 +61,7 @@ test.each(["memory", "hashlog", "lsm"])(
 const BYTES = 4 * 1024 * 1024;
 const WINDOW_BYTES_MAX = 1024 * 1024;
 
-procTest("another process sees all but the last mapped window (needs /proc)", async () => {
+procTest("a second process counts all bytes but the last mapped window (needs /proc)", async () => {
   await inTempDir(async (dir) => {
     const machine = fileURLToPath(new URL("../../../engines/storage/machine.ts", import.meta.url));
     const program = `

@@ -79,7 +79,7 @@ const MEASUREMENTS: readonly (readonly [string, boolean, StartMeasurement])[] = 
     },
   ],
   [
-    "batches of several clients",
+    "batched writes by several clients",
     true,
     (common) => {
       const { workload, clients } = phase;

@@ -4,7 +4,7 @@ import { Watch } from "../../../bench/measure/watch.ts";
 import { VirtualTime } from "../virtual-time.ts";
 import { FakeProcessCounters } from "./fake-process-counters.ts";
 
-test("CPU time is read from the ticks of another process, whatever its name", () => {
+test("reads the CPU time of another process, even with parentheses in its name", () => {
   const text = "40 (a) b (c) S 1 40 1 0 -1 4194304 102 0 0 0 500 20 9 9 20 0 1 0 7\n";
   const read: string[] = [];
   const readFileSync = (path: string) => {

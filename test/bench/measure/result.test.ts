@@ -35,7 +35,7 @@ async function getDurabilityNote(
   return makeRow(await createRowMetadata(name, durability), OUTCOME, platform).durabilityNote;
 }
 
-test("a disconnected agent still counts among the load generators", async () => {
+test("a disconnected agent still counts in `cores`, the number of load generators", async () => {
   const generators = [{ agent: "a:1", opsPerSec: 1, busy: 1, isBottleneck: false }];
   const metadata = await createRowMetadata("memory", "os");
   const row = makeRow(metadata, { ...OUTCOME, generators, lostAgents: ["b:1"] });
@@ -45,7 +45,7 @@ test("a disconnected agent still counts among the load generators", async () => 
   );
 });
 
-test("a row notes compaction that was pending before or after the measurement", async () => {
+test("a row notes pending compaction, both at the start and at the end of a run", async () => {
   const metadata = await createRowMetadata("lsm", "os");
   const settling = { syncNs: 0, compactionNs: 0, leftBytes: 3 * 2 ** 20, costs: { cpuNs: 0 } };
   for (const pending of [{ leftBytes: 3 * 2 ** 20 }, { settling }]) {

@@ -71,7 +71,7 @@ test("unknown statistics stay absent, and no ratio divides by zero", () => {
   expect(read.readAmplification).toBeUndefined();
 });
 
-test("an engine that was opened for the row counts from zero", () => {
+test("counters start at zero for an engine that was opened just for this benchmark", () => {
   const stats = { userBytesWritten: 100, bytesWritten: { log: 130 } };
   expect(computeStatsDelta({}, stats)).toEqual({ ...stats, writeAmplification: 1.3 });
 });

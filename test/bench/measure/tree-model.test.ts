@@ -79,6 +79,7 @@ describe("a benchmark run", () => {
     // level 1, then a 45th of level 2, into the next level.
     expect(leveled.tableWriteAmplification).toBeCloseTo(1 + 3 + (1 + 20 / 5) + 200 / 45, 5);
     expect(leveled.spaceAmplification).toBeCloseTo(1.1125, 5);
+    // `falseReads` is the false positive rate of the tables' filters.
     expect(leveled.falseReads).toBeCloseTo(0.00946, 5);
     const lazy = predictTree(createOverwrittenRow({ compaction: "lazy-leveled" }, [16, 200]), true);
     expect(lazy.tableWriteAmplification).toBeCloseTo(Math.log(160) / Math.log(4) + 5, 5);

@@ -65,7 +65,7 @@ async function runWatchedLoad(records: number, onState?: (state: LiveState) => v
   return { outcome, time, watch, options };
 }
 
-describe("a phase that a Watch monitors", () => {
+describe("a phase monitored by a Watch, which records engine events and statistics", () => {
   test("has events and samples on the same clock as its intervals", async () => {
     const { outcome } = await runWatchedLoad(3000);
     const { events, samples, samplingMs, eventsDropped } = outcome.watched!;

@@ -315,7 +315,7 @@ test("identical list items with different `as` names are separate runs", async (
   expect(loads.runs.map(({ factors }) => factors.load).toSorted()).toEqual(["one", "other"]);
 });
 
-test("an `as` name replaces its item's settings as a factor, unless ambiguous", async () => {
+test("an `as` alias is the factor instead of its settings, if it identifies them", async () => {
   const listFactorNames = async (load: string) => {
     const { runs } = await planYamlLines(WORKLOAD_A, "cache: [8MiB, 16MiB]", `load: [${load}]`);
     return new Set(runs.flatMap(({ factors }) => Object.keys(factors)));

@@ -52,7 +52,7 @@ function createChoiceResult(overrides: Partial<Choice>): Result {
   return { ...VALID_RESULT, choices: { workloada: choice } };
 }
 
-test("accepts a valid choice, and ranks tuned settings only if they were confirmed", async () => {
+test("accepts a valid choice, and does not rank a result with unconfirmed tuning", async () => {
   const site = new TestSite(newDir());
   await site.add({ day: 1, over: { choices: createChoiceResult({}).choices } });
   expect(site.text("index.html")).toContain(
@@ -94,7 +94,7 @@ test.each<[string, unknown]>([
     },
   ],
   [
-    "it names lmdb, but its rows give lsm",
+    "it recommends lmdb, but its rows support lsm",
     createChoiceResult({ answer: { engines: ["lmdb"], text: "" } }),
   ],
   [
@@ -135,7 +135,7 @@ test("detects a change to any number in a published result file", async () => {
   const [file, text] = [path.join(site.dir, name), site.read(name)];
   expect(await site.run("--check")).toMatchObject({
     exit: 0,
-    out: `${file}: sound; CI may rerun it\n`,
+    out: `${file}: sound; CI may rerun the benchmark\n`,
   });
   // Line endings and indentation do not count as a change.
   fs.writeFileSync(file, JSON.stringify(JSON.parse(text), null, 2).replaceAll("\n", "\r\n"));
@@ -166,7 +166,7 @@ test("lists what a valid result is missing; its code is neither stored nor rerun
       {
         isSound: true,
         isRepeatable: false,
-        whyNotRepeatable: "it runs code: ./mine.ts",
+        whyNotRepeatable: "the experiment runs custom modules: ./mine.ts",
         missing: ["--by", "3 runs", "a second store"].map((text) => expect.stringContaining(text)),
       },
     ],

@@ -59,7 +59,7 @@ test("Git tracks only results and settings, which suffice to rebuild the site", 
   expect(site.readFiles()).toEqual(before);
 });
 
-test("the index shows each machine's leader, the confidence and the publisher", async () => {
+test("the index shows each machine's fastest store, the confidence and the publisher", async () => {
   const site = createSite();
   await site.add({ day: 1 }, "--by", "Ada", "--maker-of", "lsm");
   await site.add({ day: 2, cpuModel: "Fast CPU", rates: { lsm: 300, lmdb: 301 } });
@@ -82,7 +82,7 @@ test("results whose configs differ in traffic get separate question pages", asyn
   expect(listQuestionPages(site)).toHaveLength(2);
 });
 
-test("a leader stays listed when a later result omits it; old versions are marked", async () => {
+test("the fastest store stays listed if a later result omits it; marks old versions", async () => {
   const site = createSite();
   await site.add({ day: 1, version: "1.9.0", rates: { best: 900, lsm: 200, lmdb: 100 } });
   await site.add({ day: 2, version: "1.9.0" });
@@ -140,7 +140,7 @@ test("a withdrawn or corrected result is unlisted, and its page gives the reason
   });
 });
 
-test("repeats count once per other publisher, and disagreements are shown", async () => {
+test("each other publisher counts as one repeat, and disagreements are shown", async () => {
   const site = createSite();
   const repeats = await site.add({ day: 1 }, "--by", "Ada");
   const again = (day: number, by: string, verdict: "holds" | "fails") => {
@@ -163,7 +163,7 @@ test.each([
   [{ lsm: 2000, lmdb: 101 }, "1 repeat finds different ratios", "finds different ratios"],
   [{ lsm: 201 }, "1 repeat is inconclusive", "is inconclusive"],
 ])(
-  "a repeat with rates %j marks both results in the lists and on their pages",
+  "a repeat with rates %j shows its outcome on both results, in lists and pages",
   async (rates, mark, outcome) => {
     const site = createSite();
     const repeats = await site.add({ day: 1 }, "--by", "Ada");

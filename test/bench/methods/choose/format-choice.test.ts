@@ -55,7 +55,7 @@ test("a dash is explained only if the table contains one", () => {
   expect(text).toContain("– marks a value that is not available.");
 });
 
-test("only a recommendation of the memory engine notes that it persists its data", () => {
+test("the note that the memory engine persists data appears only if it is recommended", () => {
   const [memory, lsm] = ["memory", "lsm"].map((engine) => ({ engine, opsPerSec: 90 }));
   const won = createChoice([memory!, lsm!]);
   const lost = createChoice([lsm!, memory!]);

@@ -65,7 +65,7 @@ test("the short names for throughput include compactions, but opsPerSec does not
   expect(listVerdicts("opsPerSec > 500", row, row)).toEqual(["kept"]);
 });
 
-test("`read p99` includes scans that are rarer than reads", () => {
+test("`read p99` also covers scans, even if they are rarer than point reads", () => {
   const [scans] = makeRow({ intervals: 2, operations: ["SCAN"], medianNs: 5e6 }).perOperation;
   const row = { perOperation: [...ROW.perOperation, { ...scans!, count: 1 }] };
   expect(listVerdicts("read p99 < 1 ms, readP99 < 1 ms", row, row)).toEqual(["broken", "broken"]);
@@ -94,7 +94,7 @@ test("the interval includes the highest memory of all trials and the last disk s
   expect(listVerdicts("disk < 500 MB", ...trials)).toEqual(["undecided"]);
 });
 
-test("compaction debt makes amplification undecided; disk size only if it remains", () => {
+test("compaction debt leaves amplification undecided, and disk size if still pending", () => {
   const stats = { writeAmplification: 1, diskBytes: MIB, compactionDebtBytes: 500 * MIB };
   const row = { stats, reopenMs: 5 };
   expect(evaluateLimits("writeAmplification < 2, disk < 2 MB", row, row)).toMatchObject([

@@ -60,7 +60,7 @@ afterAll(() => {
   fs.rmSync(dir, { recursive: true });
 });
 
-test("every trial continues with the records that the previous one left at kill -9", async () => {
+test("each trial finds the records that the previous trial wrote before kill -9", async () => {
   const [hashlog] = run.records;
   expect(hashlog!.failure).toBeUndefined();
   expect(hashlog!.changes!.inserted).toBeGreaterThan(0);
@@ -133,7 +133,7 @@ test("progress names the engine that is loaded, and then each trial", () => {
   ]);
 });
 
-test("does not reload records that an earlier command has left", async () => {
+test("reuses a store that an earlier command kept, without loading it again", async () => {
   const { changes } = run.records[0]!;
   const kept = { dir: path.join(dir, "hashlog"), changes: changes!, isPreconditioned: true };
   const shown: string[] = [];

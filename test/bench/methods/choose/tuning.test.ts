@@ -25,7 +25,9 @@ import { createHost } from "../../../support/side-by-side.ts";
 
 // Tuning has two stages. The first (`tried`) compares the defaults with each profile, which is a
 // named group of settings. The second (`proof`) confirms the best candidate on freshly loaded
-// stores. In each stage, `choice.starts` is the number of trials per candidate.
+// stores. In each stage, `choice.starts` is the number of trials per candidate. The verdict
+// "as-good" means that the defaults should be kept, and "not-proved" that tuning was interrupted
+// before it could confirm a gain.
 
 type Settings = EngineOptions["settings"];
 
@@ -225,7 +227,7 @@ test("a lead that freshly loaded stores do not reproduce is not recommended", as
   );
 });
 
-test("a certain gain below 5 % does not count, and slower profiles are not retested", async () => {
+test("a significant gain below 5 % is ignored, and slower profiles are not retested", async () => {
   const singleProfile = { a: { a: true } };
   const small = await simulateTuning({
     profiles: singleProfile,
@@ -277,7 +279,9 @@ test("if every profile is excluded, the answer claims nothing about their speed"
     need: "disk < 2 kB",
   });
   expect([tuning.verdict, findOutcome(tuning)]).toEqual(["as-good", "no-candidate"]);
-  expect(formatTuningAnswer(tuning)).toBe("Keep the defaults. No profile remains to compare.");
+  expect(formatTuningAnswer(tuning)).toBe(
+    "Keep the defaults. No tuning profile remains to compare.",
+  );
 });
 
 test.each<[string, Behaviour]>([

@@ -219,7 +219,7 @@ test("reads are not treated as independent samples if the runs disagree", () => 
   expect(evaluateVerdict("staleReads < 21 %", rows(1000, 3000, 2000))).toBe("undecided");
 });
 
-test("a ratio to a value that is always zero survives a JSON round trip", () => {
+test("an infinite ratio (to a value of zero) survives a JSON round trip", () => {
   const rows = [0, 50].flatMap((errors) => {
     return [1, 2, 3].map((run) => createRow({ engine: `e${errors}`, run }, { errors }));
   });

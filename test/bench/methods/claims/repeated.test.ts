@@ -81,11 +81,11 @@ test("entries that were not compared are listed with the reason", () => {
   const text = formatTable(
     evaluateRerun([...makeRows({ ...rates, gone: 10 }), ...once], [...now, ...once]),
   );
-  expect(text).toContain("(now: missing): gone in workloada.");
-  expect(text).toContain("(now: 1 operations failed): broken in workloada.");
-  expect(text).toContain("(in the original: missing): added in workloada.");
-  expect(text).toContain("(in the original: fewer than 3 runs): a in once and b in once.");
-  expect(text).toMatch(/\(inconclusive in the original\): .*noisy \/ b in workloada/);
+  expect(text).toContain("(in the rerun: missing): gone in workloada.");
+  expect(text).toContain("(in the rerun: 1 operations failed): broken in workloada.");
+  expect(text).toContain("(in the original result: missing): added in workloada.");
+  expect(text).toContain("(in the original result: fewer than 3 runs): a in once and b in once.");
+  expect(text).toMatch(/\(inconclusive in the original result\): .*noisy \/ b in workloada/);
 });
 
 test("entries are compared by the rate that ranks them in the report", () => {
@@ -101,7 +101,7 @@ test("entries are compared by the rate that ranks them in the report", () => {
   ]);
   expect(evaluateRerun({ lazy: 1000, eager: 100 }, settle(0.5)).agreement).toMatchObject({
     outcome: "inconclusive",
-    notCompared: [{ reason: "now: ranked by settledOpsPerSec instead of opsPerSec" }],
+    notCompared: [{ reason: "in the rerun: ranked by settledOpsPerSec instead of opsPerSec" }],
   });
 });
 
@@ -156,7 +156,7 @@ test.each([
   expect(alarms / trials).toBeLessThanOrEqual(0.05);
 });
 
-test("the publish check detects an edited outcome, claim or value", () => {
+test("the check before publishing detects an edited outcome, claim or value", () => {
   const result = evaluateRerun({ a: 300, b: 100 }, { a: 100, b: 300 });
   const agreement = result.agreement!;
   expect(checkAgreement(JSON.parse(JSON.stringify(result)))).toEqual([]);

@@ -288,8 +288,8 @@ test("only one process at a time can open a directory's journal", async () => {
   Journal.open(fileSystem, DIR, plan)!.close();
 });
 
-// Each case has where the answer lies relative to the initial rate, that initial rate, and the
-// highest rate that meets the limit.
+// Each case lists the position of the highest sustainable rate relative to the initial rate, the
+// initial rate, and the highest rate that meets the latency limit.
 test.each([
   ["above", 100, 5300],
   ["below", 40_000, 5300],

@@ -219,7 +219,7 @@ test("finds the base for each event, even if actions/checkout fetched one commit
   expect(findBase(request), "a checkout of one commit").toBe(third);
 });
 
-test("pull_request_target fails on the default branch; a merge group uses its parent", () => {
+test("rejects the default branch in pull_request_target; a merge group uses its parent", () => {
   const source = path.join(tempDir, "queue");
   repository = source;
   fs.mkdirSync(source);

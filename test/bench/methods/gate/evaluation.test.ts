@@ -180,7 +180,7 @@ describe("evaluateRunSets", () => {
     expect([among.verdict, among.metrics[0]!.adjustedP.toFixed(3)]).toEqual(["unchanged", "0.019"]);
   });
 
-  test("reports no change if ties make the interval include a ratio of 1", () => {
+  test("reports no regression if tied values make the interval include a ratio of 1", () => {
     const ones = Array.from({ length: 10 }, () => 1);
     const evaluation = evaluate(
       createRateSet([...ones.slice(3), 2, 2, 2].map((x) => 3 - x)),
@@ -195,7 +195,7 @@ describe("evaluateRunSets", () => {
     const lost = { leftOut: ["lsm readrandom, run 3: it failed"] };
     const evaluation = evaluate(base, makeRunSet({ seed: 3, runs: 10, over: lost }));
     expect(evaluation.verdict).toBe("insufficient");
-    expect(evaluation.notes.join()).toContain("head has more unusable runs than base");
+    expect(evaluation.notes.join()).toContain("the head version has more unusable runs than base");
     expect(evaluate(makeRunSet({ seed: 1, runs: 10, over: lost }), base).verdict).toBe("unchanged");
   });
 

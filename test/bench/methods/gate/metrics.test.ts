@@ -152,15 +152,15 @@ describe("a benchmark that writes", () => {
     ).toBe("unchanged");
   });
 
-  test("a head that postpones compactions does not pass because they are noisy", () => {
+  test("a head that postpones compactions does not pass just because their time varies", () => {
     const over = (run: number) => ({ settled: { ms: 1, opsPerSec: run % 3 === 0 ? 5000 : 100 } });
     expect(runGate(base, generateRunSet(2, { nowMs: 0.1, over })).verdict).toBe("insufficient");
   });
 
-  test("postponing is no gain even if opsPerSec is requested, but a lower p99 is", () => {
+  test("postponed compactions are no gain even when gating opsPerSec; a lower p99 is", () => {
     const named = runGate(base, generateRunSet(2, POSTPONING), "opsPerSec");
     expect(named.verdict).toBe("unchanged");
-    expect(formatGateText(named)).toContain("head postpones compactions");
+    expect(formatGateText(named)).toContain("the head version postpones compactions");
     const over = (run: number) => ({ latencyNs: { ...ROW.latencyNs!, p50: 1e6, p99: 2e6 + run } });
     expect(runGate(base, generateRunSet(2, { over })).verdict).toBe("improved");
   });
@@ -229,7 +229,7 @@ describe("an explicitly requested metric", () => {
     },
   );
 
-  test("from stats fails on a change in either direction, and accepts two limits", () => {
+  test("such as stats.files fails on a change in either direction, and takes two limits", () => {
     const [few, many] = [10, 20].map((files) =>
       generateRunSet(1, { over: () => ({ stats: { files } }) }),
     );
@@ -349,14 +349,14 @@ describe("a head that is faster because it does different work is not an improve
     );
   });
 
-  test("but runs that the time limit ended still count", () => {
+  test("unless the only difference is that the time limit ended its runs early", () => {
     const head = generateRunSet(2, { nowMs: 0.5, over: () => ({ cutShortOf: ROW.operations }) });
     expect(runGate(base, head).verdict).toBe("improved");
   });
 });
 
 // `figures` is the baseline's original field for metrics. Newer metrics are stored in `metrics`.
-test("a baseline has only the names that earlier releases accept in `figures`", () => {
+test("a baseline's `figures` holds only metric names that earlier releases accept", () => {
   const [{ figures, metrics }] = JSON.parse(formatBaseline(base)).groups;
   expect(Object.keys(figures).sort().join()).toBe("max,mean,opsPerSec,p50,p95,p99,p999");
   expect(metrics).toHaveProperty("settledOpsPerSec");
@@ -422,7 +422,7 @@ describe("a history", () => {
     expect(() => analyze(file, "p99", "lostWrites")).toThrow('matches "lostWrites"');
   });
 
-  test("shows earlier releases only the metrics they know, and reads their files", () => {
+  test("keeps new metrics out of the table that earlier releases read, and reads old files", () => {
     const file = writeHistory(EAGER, EAGER);
     using database = new DatabaseSync(file);
     expect(database.prepare("SELECT DISTINCT figure FROM metrics").all()).toHaveLength(7);

@@ -118,6 +118,7 @@ describe("runTrial", () => {
     );
     const alphas = analyses.map(({ evaluation }) => evaluation.rules.alpha);
     expect(analyses.map(({ runs }) => runs)).toEqual([8, 12, 16, 20]);
+    // A false alarm must occur in both rounds, so the error rate of one round is squared.
     expect(alphas.reduce((sum, alpha) => sum + alpha) ** 2).toBeCloseTo(DEFAULT_RULES.alpha, 12);
   });
 

@@ -200,7 +200,7 @@ describe("a pair of versions with fixed results", () => {
     return { exit, err, runs, evaluation: JSON.parse(out) };
   }
 
-  test("run alternately, and a slower head regresses in both rounds", async () => {
+  test("run alternately, and a slower head is found to regress in both rounds", async () => {
     const { exit, err, runs, evaluation } = await compare(50_000);
     expect([exit, evaluation.verdict], err).toEqual([1, "regressed"]);
     expect(evaluation.metrics[0].changePercent).toBeCloseTo(-50, 0);

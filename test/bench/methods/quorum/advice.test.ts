@@ -75,7 +75,8 @@ test("reads and writes can have separate latency limits", () => {
 
 test("staleness is also checked during a failure, unless freshness is guaranteed", () => {
   const fresh = { staleReadFraction: 0, staleReadInterval: [0, 0.0001] as [number, number] };
-  // The measurement with the data centre "ap" partitioned away.
+  // `withLoss` is the staleness measured with the data centre "ap" partitioned away.
+  // `promisesFresh` is whether the quorums guarantee that every read sees all acknowledged writes.
   const loss = { of: ["ap"], staleReadFraction: 0.108, staleReadInterval: [0.1, 0.12] };
   const withLoss = loss as QuorumRow["withLoss"];
   const seen: QuorumRow = { ...ROWS[0]!, ...fresh, promisesFresh: false, withLoss };
@@ -154,7 +155,7 @@ test("the worse of the measured and the predicted staleness decides", () => {
   expect(check(ROWS[0]!, 0, 0.01)).toEqual([{ kind: "staleness", fraction: 0.1 }]);
 });
 
-test("among near ties the smallest quorum is recommended", () => {
+test("among quorums with nearly equal latency, the smallest is recommended", () => {
   const createRowWithWriteLatency = (r: number, p50: number): QuorumRow => {
     return {
       ...createRow(r, 2),

@@ -70,7 +70,7 @@ describe("an interrupted sweep", () => {
     complete = await runSweep(spec);
   }, 120_000);
 
-  test("resumes from any point, and yields the document of an uninterrupted sweep", async () => {
+  test("resumes from any point, and yields the JSON output of an uninterrupted sweep", async () => {
     const { executed, details, result } = complete;
     expect(details.answers).toHaveLength(2);
     expect(executed.some(({ faults }) => faults.length > 0)).toBe(true);

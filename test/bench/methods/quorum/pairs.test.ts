@@ -14,7 +14,7 @@ const THREE_CENTRES = { eu: 3, us: 3, ap: 3 };
 const LEVEL_ORDER: readonly Level[] = ["LOCAL_ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"];
 
 describe("the consistency levels to try", () => {
-  test("tolerate the given failure, and replace local levels that cannot", () => {
+  test("tolerate the given failure, with other levels replacing local ones that do not", () => {
     expect(listSurvivingLevels(THREE_CENTRES, {})).toEqual(LEVEL_ORDER);
     expect(listSurvivingLevels(THREE_CENTRES, { surviveCentres: 1 })).toEqual(
       LEVEL_ORDER.slice(0, 3),
@@ -31,7 +31,7 @@ describe("the consistency levels to try", () => {
     ]);
   });
 
-  test("always include the fastest pair that is fresh enough", async () => {
+  test("always include the fastest read/write pair within the staleness limit", async () => {
     for (let seed = 1; seed <= 200; seed++) {
       const random = new Random(seed);
       // A level that waits for more replicas is never staler, and always slower.

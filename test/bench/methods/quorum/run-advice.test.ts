@@ -4,6 +4,7 @@ import type { PlannedRun } from "../../../../bench/plan/planned-run.ts";
 import type { Row } from "../../../../reports/model/result.ts";
 import { makeResult, makeRow } from "../../../reports/fixture.ts";
 
+/** The measured runs of one quorum configuration. */
 interface Setting {
   /** The median latency of each run, in microseconds. */
   readonly micros: readonly number[];
