@@ -155,7 +155,8 @@ const isInstallEnabled = process.env.RINGBENCH_INSTALL === "1";
 const SOURCES = ["a tarball", "a Git URL"] as const;
 
 const INSTALLS = NPM_VERSIONS.flatMap((npm) => SOURCES.map((source) => ({ npm, source }))).filter(
-  // Outside nightly runs there are only two installs. The strictest npm gets the Git URL.
+  // Outside nightly runs there are only two installs: the tarball with npm 10, and the Git URL with
+  // npm 12, which refuses Git dependencies and install scripts unless the project allows them.
   ({ npm, source }) => isNightly || npm === (source === "a tarball" ? 10 : 12),
 );
 const README_COMMANDS = readCommands(readText("README.md"), "## In another project");
@@ -205,7 +206,7 @@ whenInstalled("installed by npm $npm from $source (RINGBENCH_INSTALL)", ({ npm, 
     expect(stdout).toContain("workloada");
     const result = readFileSync(join(projectDir, "report", "result.json"), "utf8");
     const { rows } = JSON.parse(result) as { rows: { engine: string }[] };
-    // Seven engines, and clusters with several R and W.
+    // The rows name seven engines, plus clusters with several read and write quorums.
     expect(new Set(rows.map(({ engine }) => engine)).size).toBeGreaterThan(7);
     expect(existsSync(join(projectDir, "report", "report.html"))).toBe(true);
   });

@@ -61,7 +61,7 @@ describe("the checkout is tidy", () => {
     expectNone(checkSyntax(parsedFiles, DEFAULT_EXPORT_FILES));
   });
 
-  test("no identifier or file name has a word that the project's vocabulary bans", () => {
+  test("no identifier or file name contains a word banned by vocabulary-rules.ts", () => {
     expectNone(checkVocabulary(parsedFiles, KEPT_NAMES));
   });
 

@@ -32,7 +32,8 @@ function generateCase(random: Random) {
     return {
       speed: pick([1, 1, 1.03, 1.2, 2, 10]),
       noise: pick([0.005, 0.05, 0.05, 0.25]),
-      // Time of pending compactions relative to the run, and p99 latency relative to the mean.
+      // `debt` is the time of pending compactions divided by the time of the run, and `tail` is the
+      // p99 latency divided by the mean latency.
       debt: pick([0, 0, 0.3, 20]),
       tail: pick([2, 3, 50]),
       ...(random.nextDouble() < 0.15 && { defect: pick(DEFECTS) }),
@@ -65,8 +66,8 @@ function areDifferent(a: number | undefined, b: number | undefined): boolean {
 }
 
 /**
- * An answer's `leads` are the pairs of stores that it ranks apart, and `used` lists the stores
- * whose rows it accepts.
+ * An answer's `leads` are the pairs of stores in which it declares one store better than the other,
+ * and `used` lists the stores whose rows it accepts.
  */
 function findContradictions(one: Answer, other: Answer): string[] {
   const found = one.leads.flatMap(({ better, worse, factor }) => {

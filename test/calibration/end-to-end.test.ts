@@ -52,7 +52,7 @@ test.each([1, 2])(
       workload: { name: "workloada", records: 50, operations: 200, value: 100 },
     });
     expect(err).toContain(
-      'the claim "one p99 < two" will be undecided: comparing entries requires',
+      'the claim "one p99 < two" will be undecided: comparing two configurations requires',
     );
     expect(claims).toMatchObject([
       { verdict: "undecided", reason: expect.stringContaining("a single seed") },

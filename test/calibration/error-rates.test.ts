@@ -54,7 +54,10 @@ function listEqualStores(count: number): Store[] {
   return Array.from({ length: count }, () => ({ speed: 1 }));
 }
 
-/** An answer's `leads` are the pairs of stores that it ranks apart. */
+/**
+ * An answer's `leads` are the pairs of stores that it "ranks apart": it declares one store of the
+ * pair better than the other.
+ */
 const ordersAnyPair = ({ leads }: Answer) => leads.length > 0;
 
 test.each([
@@ -95,7 +98,7 @@ test("the summary of ten workloads rarely names a leader among two equal stores"
     const summary = formatOverallVerdict(
       buildComparisonSets(all, listReportSubjects(all, [""])).map(computeSetVerdict),
     );
-    if (!summary.startsWith("No store led")) named++;
+    if (!summary.startsWith("No store was clearly the fastest")) named++;
   }
   expect(named).toBeGreaterThan(0);
   expect((100 * named) / TRIALS).toBeLessThanOrEqual(6);
@@ -121,8 +124,8 @@ test.each([
   expectOnPage(`a lead of ${Math.round(100 * (speed - 1))} %`, runs, percentages);
 });
 
-// The recommendation of `run` decodes histograms, which is too slow to cover every row of the docs
-// table.
+// The `run` command decodes histograms to compute its recommendation, which is too slow for testing
+// every row of the table in the docs.
 test("`run` rarely recommends one of several equal settings, and finds a 20 % lead", () => {
   for (const [count, runs] of [
     [2, 3],

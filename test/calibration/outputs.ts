@@ -24,7 +24,7 @@ export interface Lead {
 }
 
 export interface Answer {
-  /** The pairs of stores that the output ranks apart. */
+  /** The pairs of stores in which the output declares one store better than the other. */
   readonly leads: readonly Lead[];
   /** The stores whose rows the output uses. Absent if the output does not report them. */
   readonly used?: readonly string[];
@@ -63,7 +63,7 @@ export function queryReport(result: Result): Answer {
   return { leads, values, ...(ranked.length > 0 && { used: [...values.keys()] }) };
 }
 
-/** `makerOf` declares the measured stores that the publisher develops. */
+/** `makerOf` lists the measured stores that the publisher develops (a conflict of interest). */
 const PUBLISHER = { makerOf: [], licence: "CC0-1.0" };
 
 /** Returns the ranking on a results site, whose lists name only the stores that may be first. */

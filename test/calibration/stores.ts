@@ -56,6 +56,7 @@ function makeKnownRow({ debt = 0, tail = 3 }: Store, opsPerSec: number, isOpen: 
     succeeded: OPERATIONS,
     elapsedNs,
     opsPerSec,
+    // The time of the pending compactions, and the throughput with that time included.
     settled: { ms: (debt * elapsedNs) / 1e6, opsPerSec: opsPerSec / (1 + debt) },
     latencyNs: { mean, p50: mean, p95: p99, p99, p999: p99, max: p99 },
     perOperation: listOperations("OK"),
@@ -79,6 +80,7 @@ function addDefect(defect: Defect | undefined): Partial<Row> {
     errors: { errors: 1, succeeded: OPERATIONS - 1 },
     crash: { failure: "the process ended" },
     interrupted: { partial: true },
+    // `cutShortOf` is the requested number of operations, which the run did not reach.
     "time limit": { cutShortOf: 2 * OPERATIONS },
     "no clock": { elapsedNs: 0 },
   };

@@ -68,7 +68,7 @@ function runProgram(code: string, env: NodeJS.ProcessEnv = {}): string {
     .replaceAll('"ringbench/random"', toQuotedUrl("workloads/random.ts"));
   const dir = fs.mkdtempSync(path.join(process.env.TMPDIR ?? "/tmp", "ringbench-docs-"));
   try {
-    // The null engine is the fastest to run the conformance suite on.
+    // The null engine is used because the conformance suite runs fastest on it.
     const engine = `export { nullModule as engine } from ${toQuotedUrl("engines/null/null.ts")};\n`;
     fs.writeFileSync(path.join(dir, "mine.ts"), engine);
     fs.writeFileSync(path.join(dir, "program.ts"), text);

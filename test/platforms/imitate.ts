@@ -15,7 +15,7 @@ const PATH_FUNCTIONS = [
   ...["readFileSync", "statfsSync", "statSync"],
 ] as const;
 
-// Tests may keep their own folders in /dev/shm.
+// TMPDIR is never hidden, because it may be inside /dev/shm.
 const { IMITATED_PLATFORM: imitated, TMPDIR: tempDir } = process.env;
 
 function isHidden(file: unknown): boolean {

@@ -197,7 +197,7 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
       const before = readFormatMarker();
       const engine = await openEngine("lsm", { dir, settings: { ...settings } });
       expect(readFormatMarker()).toBe(before);
-      // Overwrite only a tenth, so that most records are still those that the release wrote.
+      // Overwrite only a tenth of the records, so that most are still those that the release wrote.
       const live = [...getExpectedRecords()].filter(([, value]) => value !== undefined);
       for (const [key, value] of live.filter((_, i) => i % 10 === 0)) {
         await engine.put(Buffer.from(key), Buffer.from(value!));
@@ -225,12 +225,13 @@ describe.each(RELEASES)("data written by release $commit", (release) => {
       const old = fs.readdirSync(dir).filter((name) => name.endsWith(".sst"));
       expect(old).not.toEqual([]);
       const settings = { ...policy, memtableBytes: 65_536 };
-      // Inline background work interleaves the compactions with the writes.
+      // With `background: "inline"`, compactions run on this thread, interleaved with the writes.
       const engine = await openEngine("lsm", { dir, settings, background: "inline" });
       const live = [...getExpectedRecords()].filter(([, value]) => value !== undefined);
       for (let round = 0; old.some((name) => fs.existsSync(path.join(dir, name))); round++) {
         expect(round, "an old table was never compacted").toBeLessThan(1000);
-        // Overwrite only a third, so that the rest are still those that the release wrote.
+        // Overwrite only a third of the records, so that the rest are still those that the release
+        // wrote.
         for (const [key, value] of live.filter((_, i) => i % 3 === 0)) {
           await engine.put(Buffer.from(key), Buffer.from(value!));
         }

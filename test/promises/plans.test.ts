@@ -70,7 +70,9 @@ test("`run` produces the recorded plan and rows", async () => {
   await expectRecordedOutput("run", "run", file, "--out", path.join(dir, "run"));
 });
 
-/** Ordered so that every record exists by the time readwhilewriting runs. */
+/**
+ * The db_bench benchmarks, ordered so that every record exists by the time readwhilewriting runs.
+ */
 const DB_BENCH =
   "fillsync,fillbatch,fillrandom,overwrite,readafterwrites,readrandom,fillseq,readwhilewriting," +
   "readmissing,readseq,readreverse,seekrandom,mixgraph,compact,deleterandom";

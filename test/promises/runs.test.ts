@@ -63,8 +63,8 @@ describe.each(fs.readdirSync(ARCHIVES_DIR))("%s", (archive) => {
     const { exit, err } = await cliWith({ executeTrial }, "run", `${kept}.yaml`, ...flags);
     expect(exit, err).toBe(0);
 
-    // A trial loads its store unless it gets `changes`, the numbers of records that earlier trials
-    // inserted and deleted.
+    // `kept.changes` holds the numbers of records that earlier trials inserted and deleted. It is
+    // set only if the store is already loaded, so that the trial skips the load phase.
     const used = Object.fromEntries(trials.map((trial) => [trial.runs[0]!.engine, trial.kept]));
     const changes = { inserted: 0, deleted: 0 };
     expect(used, err).toMatchObject({

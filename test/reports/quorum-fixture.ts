@@ -63,9 +63,10 @@ function makeStaleness(staleReads: number, predicted: number | undefined): Stale
     versionsBehindMax: staleReads === 0 ? 0 : 3,
     interval: [Math.max(0, staleFraction - halfWidth), staleFraction + halfWidth],
     ...(staleReads === 0 ? {} : { behindMs: { p50: 4.5, p99: 31, max: 77 } }),
+    // Acknowledged writes that a later read did not see.
     writesMissed: staleReads,
     lostUpdates: 0,
-    // Violations of read-your-writes and of monotonic reads.
+    // The numbers of violations of read-your-writes and of monotonic reads, respectively.
     ownWritesMissed: 0,
     readsGoneBack: 2,
     ...(predicted === undefined

@@ -1,4 +1,5 @@
-// A reader should be able to follow a put through few files. This test caps their number.
+// Limits the number of source files whose code runs during one put, so that the write path stays
+// easy to read.
 
 import { spawnSync } from "node:child_process";
 import path from "node:path";

@@ -65,7 +65,10 @@ export function findOlderNode(env: Environment): string | undefined {
   });
 }
 
-/** Lists the commands of the rival programs (other stores) that `npm run rivals:build` built. */
+/**
+ * Lists the commands of the rival programs: external benchmarks of other stores, which `npm run
+ * rivals:build` builds.
+ */
 export function listBuiltRivals(env: Environment): string[] {
   const dir = env.RINGBENCH_RIVALS;
   if (!dir) return [];

@@ -148,7 +148,8 @@ async function createTarget(
     // The fake has no consistency checker.
     checked: undefined,
     isPreloaded,
-    // An engine needs the load to compute its data size. For a cluster it would only take time.
+    // An engine runs the load phase, which is needed to compute its data size. Other targets skip
+    // it to save time.
     fill: async (load) => (run.target === "engine" ? load(store) : undefined),
     open: async () => store,
     closeTemporarily: async () => dir,

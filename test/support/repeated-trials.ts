@@ -1,7 +1,7 @@
 // For tests of how `SideBySide` evaluates its trials. It compares engines in rounds, and each round
 // has one trial (a run in a new process) of every remaining engine.
 //
-// Only the first round really runs, because each trial costs a process and a second.
+// Only the first round really runs, because each trial starts a process and takes a second.
 // test/bench/methods/choose/trials.test.ts runs real trials.
 
 import { vi } from "vitest";

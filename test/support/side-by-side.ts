@@ -1,5 +1,5 @@
-// The dependencies that `SideBySide`, which compares engines in rounds of one trial each, normally
-// gets from the benchmark lifecycle, for tests that use it on its own.
+// Creates the dependencies of `SideBySide` for tests that use it on its own, outside a benchmark.
+// `SideBySide` compares engines in rounds, with one trial of each engine per round.
 
 import { systemTimer } from "../../bench/measure/timer.ts";
 import type { SideBySideOptions } from "../../bench/methods/choose/trials.ts";
@@ -10,8 +10,8 @@ import { systemClock } from "../../engines/storage/machine.ts";
 type Overrides = Partial<Pick<BenchContext, "clock" | "signal" | "emit" | "executeTrial">>;
 
 /**
- * Creates a session and a scheduler. The scheduler has 0 bytes for stores, which must not stop the
- * engines of a round from running together.
+ * Creates a session and a scheduler. The scheduler is given a capacity of 0 bytes for stores; the
+ * engines of a round must run together regardless.
  */
 export function createHost(
   overrides: Overrides = {},

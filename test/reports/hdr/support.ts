@@ -62,7 +62,10 @@ export function wrapInEnvelope(cookie: string, contents: Uint8Array): Uint8Array
   return Uint8Array.from([...fromHex(cookie), ...fromHex(length), ...contents]);
 }
 
-/** Header fields: 3 significant digits, lowest value 1, highest value one hour in microseconds. */
+/**
+ * The header fields that follow the cookie in encoding V0, in hexadecimal: 3 significant digits,
+ * lowest value 1, highest value one hour in microseconds.
+ */
 export const V0_RANGE = "00000003 0000000000000001 00000000d693a400";
 /**
  * The header after the cookie and the length: index offset, V0_RANGE and a conversion ratio of 1.

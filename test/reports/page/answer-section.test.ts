@@ -3,8 +3,9 @@
 //
 // In a choice, `starts` is the number of trials of each engine, `harness` is the throughput of the
 // no-op engine, `wishes` are the user's requirements, and `misses` are the requirements that an
-// engine does not meet. In the table, "led" marks a leader with an inconclusive comparison, and
-// "best" a conclusive leader.
+// engine does not meet. `pairs` are the pairs of engines with a known order, and the verdict "kept"
+// means that a requirement is met. In the table, "led" marks a leader with an inconclusive
+// comparison, and "best" a conclusive leader.
 
 import { expect, test } from "vitest";
 import type { Choice } from "../../../reports/model/choice.ts";
@@ -87,7 +88,7 @@ test("with several workloads, each engine has a row of throughputs and labels", 
   ]);
 });
 
-test("recommends an engine that never loses, unless a comparison is inconclusive", () => {
+test("recommends an engine unbeaten in all workloads, unless a result is inconclusive", () => {
   const conclusive = makeChoice({ undecided: [] });
   const inconclusive = readTop(
     makeResultWithChoices({ workloada: makeChoice(), workloadb: makeChoice() }),

@@ -43,6 +43,7 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
   test.each(["light", "dark"] as const)("events are drawn under the lines, %s", async (theme) => {
     await pages.open([makeResultWithEvents()], theme);
     const canvases = await pages.page.evaluate(readCanvases);
+    // "set-1-answered" is the success rate chart.
     expectDrawn(
       canvases.filter(({ id }) => id !== "set-1-answered"),
       6,
@@ -66,7 +67,8 @@ describe.skipIf(!executable)("engine events in charts (needs Chromium)", () => {
 
   test("an event is a band from start to end, and a stall also shades the plot", async () => {
     await pages.open([makeResultWithEvents()]);
-    // Returns the alpha of the pixel at time `seconds` and at the y given by the expression `from`.
+    // Returns the alpha of the pixel at time `seconds`. `from` is the source code of an expression
+    // that computes the pixel's y coordinate.
     const readOpacity = (seconds: number, from: string) =>
       pages.page.evaluate(`(() => {
         const chart = Chart.getChart("set-1-throughput");

@@ -22,7 +22,10 @@ const OPEN: Loop = {
 /** The printed colour of the offered-load line. It is not in the palette for stores. */
 const MUTED = "#59626c";
 
-/** Two stores with three runs each, for tests of a single part of the page. */
+/**
+ * Two stores with three runs each, for tests of a single part of the page. The ids of a comparison
+ * set's charts begin with `set-N`.
+ */
 const TWO_STORES = makeComparison(2, ["workloada"], 3);
 
 const executable = findChromium();

@@ -27,7 +27,8 @@ function listShownSeries(chart: LineChart, view: string) {
 
 /**
  * Returns the percentile curve of a store whose only operation has this histogram, or an empty
- * array if there is no curve.
+ * array if there is no curve. The array alternates x, which is 1 / (1 - quantile), and y, the
+ * latency.
  */
 function computePercentilePoints(histogram: Histogram, floorNs: number): readonly number[] {
   const count = histogram.totalCount;
@@ -98,7 +99,7 @@ describe("the percentile curve", () => {
 });
 
 describe("the percentile chart of a comparison set", () => {
-  test("has a solid line per store in closed loop, for each operation and for all", () => {
+  test("in closed loop, has a solid line per store, per operation and for all combined", () => {
     const chart = createPercentileChart(buildSet([makeRow(), makeRow({ engine: "lmdb" })]), 1)!;
     expect(chart.choices).toEqual([
       { name: "Operation", options: ["All operations", "READ", "UPDATE"], initial: 0 },

@@ -23,7 +23,7 @@ function buildCompareChart(rows: readonly Row[], everyRun = true) {
   return createCompareChart(sets.map(computeSetVerdict), 1, everyRun, "engines");
 }
 
-describe("the chart that compares any two entries", () => {
+describe("the chart that compares any two stores or single runs", () => {
   test("offers each store and each single run, and initially selects two stores", () => {
     const chart = buildCompareChart([...makeRuns("lmdb", [10, 30, 20]), ...makeRuns("lsm", [7])])!;
     expect(chart.choices.map(({ initial }) => initial)).toEqual([0, 4]);

@@ -5,6 +5,7 @@ import type { Row } from "../../../reports/model/result.ts";
 import type { LineChart } from "../../../reports/page/chart-spec.ts";
 import { makeResult } from "../fixture.ts";
 
+/** Groups the rows by the conditions that they ran under, and returns the first such set. */
 export function buildComparisonSet(rows: readonly Row[]) {
   const results = [makeResult(rows)];
   return buildComparisonSets(results, listReportSubjects(results, [""]))[0]!;

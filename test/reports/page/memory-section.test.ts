@@ -11,7 +11,10 @@ const CHOICE: Choice = {
   undecided: [],
   starts: 4,
 };
-/** Returns a point of the memory-limit curve. `dataPerMemory` is the data size over the limit. */
+/**
+ * Returns a point of the memory-limit curve. `dataPerMemory` is the data size divided by the memory
+ * limit.
+ */
 const makePoint = (
   engine: string,
   dataPerMemory: number,

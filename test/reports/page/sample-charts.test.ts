@@ -48,7 +48,7 @@ describe("charts of sampled engine statistics", () => {
     return chart?.series.map(({ label, points }) => [label.split(", ")[1] ?? label, ...points]);
   };
 
-  test("write amplification is plotted per interval with writes, by purpose", () => {
+  test("write amplification is plotted per component, for each interval with writes", () => {
     const row = makeSampledRow(
       { userBytesWritten: 10, bytesWritten: 10, "bytesWritten.log": 10 },
       { userBytesWritten: 20, bytesWritten: 60, "bytesWritten.log": 20 },

@@ -17,7 +17,8 @@ function buildSets(rows: readonly Row[]) {
 }
 
 describe("reducing the detail of a large report", () => {
-  // `marksMax` limits the event markers per run, and `listedMax` the listed events per store.
+  // Without `everyRun`, only the median run of each store is kept. `pointsMax` limits the points
+  // per line, `marksMax` the event markers per run, and `listedMax` the listed events per store.
   const detail: Detail = {
     everyRun: false,
     pointsMax: 2,

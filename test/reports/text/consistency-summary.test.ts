@@ -4,7 +4,9 @@
 // The promise "fresh" means that reads see all acknowledged writes. `gone` counts the acknowledged
 // writes that the store lost, `goneEarlier` the lost writes from before the measurement, and
 // `unread` the records that could not be read at the end. `ownWritesMissed` and `readsGoneBack`
-// count violations of read-your-writes and of monotonic reads.
+// count violations of read-your-writes and of monotonic reads. `writesMissed` counts the
+// acknowledged writes that a later read did not see, and `keepsWrites` is the promise never to lose
+// an acknowledged write.
 
 import { expect, test } from "vitest";
 import type { Staleness } from "../../../reports/model/result.ts";
@@ -80,7 +82,7 @@ test("an anomaly that the store's promise allows is not a violation", () => {
   );
 });
 
-test("a promise to keep writes is checked separately from the promise about reads", () => {
+test("the promise to lose no write is checked separately from the promise about reads", () => {
   const old = summariseRun({ promise: "eventual", keepsWrites: true, staleReads: 7 });
   expect(old?.text).toMatch(
     /^Promised: no acknowledged write is lost, but reads may be .* Observed: /,

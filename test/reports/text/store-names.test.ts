@@ -1,6 +1,6 @@
 // Short names of stores, which must be the same in the report, in warnings and in the terminal. In
 // the full name of a cluster, "x3 n3" means 3 nodes and 3 replicas per key. A subject is a store
-// with particular settings.
+// with particular settings. Tokens are the space-separated parts of a full name.
 
 import { expect, test } from "vitest";
 import { listReportSubjects } from "../../../reports/analysis/groups.ts";

@@ -52,7 +52,8 @@ test("a fault scheduled after the end of a run causes a warning", () => {
 test("short runs cause a warning, unless simulated or evaluated by `choose`", () => {
   const short = { ...makeRow({ engine: "lsm" }), elapsedNs: 1e8, partial: false };
   const rows = [short, { ...short, benchmark: "chosen" }, { ...short, target: "sim" }];
-  // The recommendation that `choose` stores for a benchmark; `starts` counts an engine's trials.
+  // The recommendation that the `choose` command stores for a benchmark; `starts` is the number of
+  // trials per engine.
   const choice = {
     answer: { engines: [], text: "" },
     rows: [],

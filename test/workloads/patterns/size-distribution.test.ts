@@ -22,8 +22,8 @@ describe("size distributions", () => {
     ["lognormal:1000,1.5", 0.5, 1000],
     ["lognormal:1000,1.5", 0.841345, 1000 * Math.exp(1.5)],
     ["lognormal:1000,1.5", 0.02275, 1000 * Math.exp(-3)],
-    // Solved analytically for 1 - u = 1/2 and 1/1024: 214.476 (2^k - 1) / k and 214.476 (1024^k -
-    // 1) / k.
+    // The generalized Pareto quantile is sigma ((1 - u)^-k - 1) / k, here with 1 - u = 1/2 and
+    // 1/1024.
     ["pareto:214.476,0.348238", 0.5, 168.1],
     ["pareto:214.476,0.348238", 1023 / 1024, 6268],
     ["extreme:30.7984,8.20449,0.078688", 0.5, 33.85],

@@ -68,7 +68,10 @@ describe("time-series", () => {
     properties: { series: "16" },
   });
   const points = new Array<number>(16).fill(0);
-  /** `behind` is the number of points after the scanned range, and `points` the series' length. */
+  /**
+   * `behind` is the number of the series' points that are newer than the scanned range, and
+   * `points` is the length of the series.
+   */
   const scans: { readonly behind: number; readonly length: number; readonly points: number }[] = [];
   for (const { keyNumber } of takeClientOperations(workload.loadClient(0, 1), 168)) {
     points[Math.floor(keyNumber / KEYS_PER_SERIES)]!++;
@@ -223,7 +226,7 @@ describe("write-read", () => {
     expect(new Set(listReadDistances(last))).toEqual(new Set([0]));
   });
 
-  test("clients in groups of one per data centre read each other's writes", () => {
+  test("clients form groups with one client per data centre, and read the group's writes", () => {
     const workload = createTestWorkload("write-read", { records: 1000, clients: 8, centres: 3 });
     const clients = Array.from({ length: 8 }, (_, i) => workload.runClient(i, 8));
     const readerWriterPairs = new Set<string>();

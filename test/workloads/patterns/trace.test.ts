@@ -7,7 +7,10 @@ import { fuzz } from "../../support/fuzz.ts";
 import { decodeLatin1, takeClientOperations } from "../operation.ts";
 import { createTestWorkload } from "./patterns.ts";
 
-/** A line is "operation,key,size". The size of a scan is a record count; a get of size 0 missed. */
+/**
+ * A line is "operation,key,size". The size of a scan is a record count, and a get with size 0 is a
+ * cache miss.
+ */
 const LINES = [
   ...["get,apple,12", "set,pear,0", "add,plum,7", "GET,plum,", "scan,a,50"],
   ...["delete,apple,0", "read,fig,", "update,fig,300", "insert,apple,5"],
@@ -269,7 +272,8 @@ test("fuzzed input is either rejected or yields a replayable trace", () => {
     accepts(input) {
       const trace = new OperationTrace(input);
       const { kinds, keys, amounts, sizes, firstSizes, loaded, table } = trace;
-      // `amounts` holds the length of a scan, or else an index into `sizes`, as `firstSizes` does.
+      // `amounts[i]` is the length of a scan, or for any other operation an index into `sizes`.
+      // `firstSizes[key]` is the index into `sizes` of the key's first known value size.
       const isSizeIndex = (index: number | undefined) => sizes[index!] !== undefined;
       kinds.forEach((kind, i) => {
         assert(keys[i]! < table.count, `key ${keys[i]}`);

@@ -66,7 +66,7 @@ describe("effective property values", () => {
     expect(warnings).toEqual([]);
   });
 
-  test("accept every default, and reject other values of unsupported properties", () => {
+  test("may equal any default; unsupported properties reject every other value", () => {
     for (const name of Object.keys(PROPERTY_TABLE) as PropertyName[]) {
       const spec = PROPERTY_TABLE[name];
       if (spec.default !== undefined) resolveProperties([], [...BASE, `${name}=${spec.default}`]);

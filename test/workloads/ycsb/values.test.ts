@@ -22,7 +22,7 @@ function createWorkload(...overrides: string[]): CoreWorkload {
 }
 
 describe("YCSB's random bytes", () => {
-  test("are uniform within YCSB's six-byte cycle of masks, which restarts per value", () => {
+  test("byte i of each value is uniform under YCSB's bit mask for position i modulo 6", () => {
     const pool = createYcsbPool(new Random(1), 100, 0);
     expect(pool.length).toBeGreaterThanOrEqual(4 * 1024 * 1024);
     expect(pool.length % 100).toBe(0);
