@@ -139,22 +139,22 @@ test("a run and its faults begin only when all agents are ready", async () => {
   ]);
   const end = new AbortController();
   const { options, shared, destination } = createLoad({ seconds: 60, signal: end.signal });
-  const seen: string[] = [];
+  const events: string[] = [];
   const watched = {
     ...options,
-    onBegin: () => void seen.push("begin"),
+    onBegin: () => void events.push("begin"),
     onProgress: () => {
-      seen.push("progress");
+      events.push("progress");
       end.abort();
     },
   };
   const unreachable = { ...destination, addresses: [`127.0.0.1:${await findUnusedPort()}`] };
   await expect(agentPool.run(watched as never, shared, unreachable)).rejects.toThrow();
-  expect(seen).toEqual([]);
+  expect(events).toEqual([]);
   await agentPool.run(watched as never, shared, destination);
   agentPool.close();
-  expect(seen.slice(0, 2)).toEqual(["begin", "progress"]);
-  expect(seen.filter((each) => each === "begin")).toHaveLength(1);
+  expect(events.slice(0, 2)).toEqual(["begin", "progress"]);
+  expect(events.filter((each) => each === "begin")).toHaveLength(1);
 });
 
 test("an agent that is lost during a run is named, and makes the run partial", async () => {

@@ -33,7 +33,7 @@ test.each(["workloada", "mix", "queue", "mixgraph", "readrandom"])(
   },
 );
 
-test("setting the default ratio does not change a run, and YCSB has no default ratio", () => {
+test("stating the default ratio leaves a plan unchanged; YCSB workloads have none", () => {
   for (const name of ["mix", "fillrandom"]) {
     const named = planRun(name, { compressionRatio: "50%" });
     expect(JSON.stringify(named)).toBe(JSON.stringify(planRun(name)));
@@ -84,7 +84,7 @@ test("choose states its default ratio, and uses the ratio that is given", async 
 });
 
 test.each([["engines"], ["choose"], ["start"], ["quorum"]])(
-  "%s explains an inverted ratio",
+  "%s explains that a 4:1 ratio must be written as 0.25",
   async (command) => {
     const { exit, err } = await cli(command, "--compression-ratio", "4", "--out", newDir());
     expect(exit).toBe(64);

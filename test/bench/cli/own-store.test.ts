@@ -62,6 +62,7 @@ test("records that cannot be read or removed at the end are reported", () => {
   const text = fs.readFileSync(TINY, "utf8");
   const clear = "clear: () => rm(dir, { recursive: true, force: true })";
   expect(text).toContain(clear);
+  // STORE_LOST means that the connection to the database was lost.
   const throwingFunction = 'async () => { throw new StoreError("STORE_LOST", "gone"); }';
   const changed = text.replace(clear, `clear: ${throwingFunction}`);
   fs.writeFileSync(stuck, changed.replace("getFromAll: get,", `getFromAll: ${throwingFunction},`));

@@ -119,7 +119,7 @@ describe("the note about a repeated flag", () => {
     expect(notes).toEqual([expect.stringContaining('"redis://two", replaces "redis://one"')]);
   });
 
-  test("covers YCSB's spelling, and a property that is set twice", async () => {
+  test("covers YCSB's -threads as an alias, and a property that is set twice", async () => {
     const args = "ycsb run -threads 1 --threads 2 -p a=1 -p b=1 -pa=2".split(" ");
     expect((await parse(...args)).notes).toEqual([
       '--threads is given more than once; the last value, "2", replaces "1"',
@@ -127,6 +127,7 @@ describe("the note about a repeated flag", () => {
     ]);
   });
 
+  // ringbench sets these variables when it restarts itself in a memory-limited or delegated cgroup.
   test.each(["RINGBENCH_LIMITED", "RINGBENCH_DELEGATED"])(
     "is not printed again by a process that was restarted with %s",
     async (variable) => {

@@ -28,9 +28,9 @@ function startProgram() {
     Object.assign(state, { cpuNs: readCpuNs(), sinceNs: time.currentNs, cores, anonymousBytes });
     return time.runUntil(time.promiseAt(time.currentNs + seconds * 1e9, undefined));
   };
-  // Ends a benchmark whose duration the program reports as `seconds`. Returns a function that adds
-  // its costs to a row.
-  // `hasSetup` allows untimed work before the benchmark starts.
+  // Ends a benchmark whose duration the program reports as `seconds`, and returns a function that
+  // adds the benchmark's costs to a row. `hasSetup` allows untimed work before the benchmark
+  // starts.
   const report = (seconds: number, hasSetup = false) => {
     monitor.noteEnd("benchmark");
     return monitor.finishBenchmark(seconds * 1e9, hasSetup);
@@ -64,14 +64,14 @@ test("the costs include a wait for compactions that the program has timed", asyn
 });
 
 test("a program that exits after its last line has costs only if it was sampled", async () => {
-  const seen = startProgram();
-  await seen.work(1, 1, 100 * MB);
-  seen.state.hasExited = true;
-  expect(seen.report(1)(ROW).costs!.cpuNs / 1e9).toBeCloseTo(1, 1);
-  const unseen = startProgram();
-  unseen.state.hasExited = true;
-  await unseen.work(0.01, 1, 100 * MB);
-  expect(unseen.report(0.01)(ROW)).not.toHaveProperty("costs");
+  const sampled = startProgram();
+  await sampled.work(1, 1, 100 * MB);
+  sampled.state.hasExited = true;
+  expect(sampled.report(1)(ROW).costs!.cpuNs / 1e9).toBeCloseTo(1, 1);
+  const unsampled = startProgram();
+  unsampled.state.hasExited = true;
+  await unsampled.work(0.01, 1, 100 * MB);
+  expect(unsampled.report(0.01)(ROW)).not.toHaveProperty("costs");
 });
 
 test("the CPU time of a short benchmark is marked as rough, and never shown as 0", async () => {

@@ -88,6 +88,7 @@ test("compact does not restart db_bench, which would empty its cache", () => {
   expect(processes.map(({ names }) => names)).toEqual([["fillseq", "compact", "readrandom"]]);
 });
 
+// ringbench's readafterwrites is a readrandom that runs before the compactions have finished.
 test("waits for compactions after writes, unless readafterwrites comes next", () => {
   const benchmarks = ["fillseq", "fillrandom", "readafterwrites", "readrandom", "overwrite"];
   const [single, ...more] = planProcesses({ benchmarks });

@@ -78,7 +78,6 @@ describe.each(ENGINES)("repair of a %s folder", (name) => {
     await makeStore(name, dir);
     const extension = { hashlog: ".log", lsm: ".sst", memory: ".snap" }[name]!;
     const files = fs.readdirSync(dir).filter((each) => each.endsWith(extension));
-    // The last log of a compacted hash log is empty.
     const file = path.join(dir, files.at(-1)!);
     const offset = Math.floor(fs.statSync(file).size / 2);
     flipBit(file, offset);
@@ -219,7 +218,8 @@ describe("repair of a cluster folder", () => {
     const getEpochsPath = (node: string) => path.join(out, node, "keyspaces/ycsb/epochs/EPOCHS");
     expect(fs.existsSync(getEpochsPath("n1"))).toBe(false);
     expect(fs.existsSync(getEpochsPath("n2"))).toBe(true);
-    // If only the store were repaired, the node's other files would not record the loss.
+    // If only the store were repaired, the node would not know that it must rebuild the lost record
+    // from its peers.
     const storeOnly = await cli("repair", data, "--out", path.join(root, "alone"));
     expect(storeOnly.out).toContain("repair the node's folder instead");
     const store = ["--engine", "lsm", "--nodes", "3", "--n", "3", "--dir", out];
@@ -311,5 +311,7 @@ test("--schema describes the JSON document", async () => {
   const { out } = await cli("repair", "--schema");
   const { title, properties } = JSON.parse(out) as { title: string; properties: object };
   expect(title).toBe("The data recovered by ringbench repair");
+  // `older` lists the keys whose recovered value may be stale, and `suspect` the damage for which
+  // the affected keys are unknown.
   expect(Object.keys(properties)).toEqual(expect.arrayContaining(["lost", "older", "suspect"]));
 });

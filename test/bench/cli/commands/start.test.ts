@@ -31,6 +31,7 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
     expect(outcome.out).toMatch(/R {2}W .* stale reads {2}predicted/);
     const text = fs.readFileSync(path.join(out, "result.json"), "utf8");
     const result = resultSchema.parse(JSON.parse(text));
+    // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
     await expectAsRecorded("start", { exit: outcome.exit, document: result, isTimed: true });
     const { rows: all, config, choices } = result;
     const rows = all.filter(({ target }) => target === undefined);
@@ -47,7 +48,8 @@ test("start reports YCSB workloads A to F in order, then each quorum pair R and 
         ),
       ),
     );
-    // Only workloads that wrote are charged for the syncs and compactions at the end of a trial.
+    // Only workloads that wrote are charged for the syncs and compactions at the end of a trial,
+    // which `settled` records.
     for (const { engine, perOperation, settled } of rows) {
       if (engine === "null") continue;
       const wrote = perOperation.some(({ operation }) => /UPDATE|INSERT/.test(operation));

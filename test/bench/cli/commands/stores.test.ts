@@ -97,6 +97,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       cleanups.unshift(() => store.close());
       const key = new Uint8Array([1]);
       await store.clients[0]!.put(key, key);
+      // A space is a namespace of keys. STORE_FOREIGN means that it has keys of another program.
       expect(await cli("stores", "clear", "--store", address, "--space", "mine")).toMatchObject({
         exit: 70,
         err: expect.stringContaining("STORE_FOREIGN"),
@@ -124,6 +125,8 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
 
     test("kill and restart stop and start a server, and `stores up` reports both", async () => {
       const { address, interrupt } = await startStores("redis", "--replicas", "1");
+      // Returns the number of servers that hold each record: the primary and its connected
+      // replicas.
       const countCopies = async () => {
         const store = await connect(address);
         await store.close();

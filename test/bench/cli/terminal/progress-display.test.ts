@@ -226,7 +226,7 @@ describe("a status line", () => {
     expect(show(1, 0.001)).toBe("runs 0 %");
     expect(show(9, 0.25)).toBe("runs 25 %, about 30 s left");
     expect(show(10, 0.5)).toBe("runs 50 %, about 20 s left");
-    // A second round is estimated from its own pace.
+    // When the progress restarts from 0, the estimate uses only the pace since the restart.
     expect(show(0, 0)).toBe("runs 0 %");
     expect(show(60, 0.25)).toBe("runs 25 %, about 3 min left");
     expect(show(180, 1)).toBe("runs 100 %");

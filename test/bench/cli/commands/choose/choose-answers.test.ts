@@ -12,7 +12,7 @@ import { parseChooseArgs } from "./parse-choose-args.ts";
 
 // A question is one configuration for which `choose` recommends an engine. Its `factors` are the
 // values of the swept flags, and its `Choice` is the stored answer, in which `starts` counts the
-// trials.
+// trials. A question's `bounds` are its memory limits.
 const parseQuestions = (...args: string[]) => parseChooseArgs(args, "results");
 
 test("lists expand to all combinations, except for --need, --engines and --memory", () => {

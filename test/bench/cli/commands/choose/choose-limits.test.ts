@@ -26,6 +26,7 @@ function parseQuestion(...args: string[]) {
 }
 
 test("data too large for the disk is scaled down, along with memory, cache and records", () => {
+  // `asked` is the configuration before scaling, and `bounds` holds its memory limits.
   const asked = parseQuestion("--data", "16GB", "--memory", "8GB,4GB");
   const { dataBytes, bounds, workload, run, scale } = scaleToFitDisk(asked, 2);
   const fraction = dataBytes / (16 * GIB);
@@ -51,7 +52,7 @@ test.each([
 
 test("too many tuning profiles for the disk are rejected, with the number that fit", () => {
   expect(() => checkDisk(parseQuestion("--data", "1GB"), 9, true)).toThrow(
-    "3 of the profiles would",
+    "3 of the tuning profiles would",
   );
   expect(() => checkDisk(parseQuestion("--data", "1GB"), 4, true)).not.toThrow();
 });

@@ -75,6 +75,7 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
         run: { durability: "os" },
       } as const;
       const { found } = await connectServers(context, question, new StartedServers(context, dir));
+      // `SideBySide` compares stores in interleaved rounds, and `offer` is its load model.
       const properties = { readproportion: "50", insertproportion: "50" };
       const run = new SideBySide({
         engines: found,

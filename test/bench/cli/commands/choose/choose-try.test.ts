@@ -47,7 +47,9 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
   const run = await cli("choose", ...SMALL, ...args);
   // The stores of the confirmation run (named "proof" in the output) are not kept.
   expect(run).toMatchObject({ exit: 0, err: expect.stringContaining("contains 2 stores") });
-  expect(run.err).toMatch(/2 profiles and a confirmation run: about .*proof: loading 2 of 2/s);
+  expect(run.err).toMatch(
+    /2 tuning profiles and a confirmation run: about .*proof: loading 2 of 2/s,
+  );
   const answer = JSON.parse(run.out);
   expect(answer).toMatchObject({
     verdict: "better",
@@ -65,6 +67,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
     answer.text,
     ["proof", "profiles"],
   ]);
+  // `proved` lists the comparisons in which the best settings conclusively beat the defaults.
   expect(result.answer!.proved).toEqual(["proof"]);
   expect(await cli("publish", "--check", out)).toMatchObject({ exit: 0 });
   const engines = [`${engine} slow=false`, engine];
@@ -78,7 +81,7 @@ test("--try finds a better profile, and outputs flags, a report and a runnable f
 
 test.each([
   ["--try", "--try requires a single engine"],
-  ["--try --engines sqlite", "declares no profiles"],
+  ["--try --engines sqlite", "declares no tuning profiles"],
   ["--try --engines lsm --profiles tierd", "tiered"],
   ["--try --engines lsm --profiles tiered --setting lsm.compaction=tiered", "already"],
   ["--try --engines lsm --memory 1GB,2GB", "one --memory"],

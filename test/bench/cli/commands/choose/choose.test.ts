@@ -32,6 +32,7 @@ test("choose prints its answer as one JSON document, and saves it in the report"
   expect(row!.readP99Ns).toBeGreaterThan(choice.harness!.readP99Ns!);
   const saved = parseResult(fs.readFileSync(path.join(out, "result.json"), "utf8"));
   expect(saved.choices).toEqual({ mix: choice });
+  // Compares with a golden file. `isTimed` omits the operation counts, which vary in a timed run.
   await expectAsRecorded("choose", { exit: run.exit, document: saved, isTimed: true });
   expect(saved.rows.map(({ run }) => run)).toEqual(saved.rows.map((_, trial) => trial + 1));
   expect(fs.readdirSync(dir)).toEqual(["report", "stores"]);
@@ -62,7 +63,7 @@ test("each value of a list gets its own answer, in the document and in the repor
     saved.rows.map(({ benchmark, valueBytes }) => `${benchmark}: ${valueBytes}`),
   );
   expect([...sizes]).toEqual(["value 100: 100", "value 1KiB: 1024"]);
-  // When the result is rerun, the answers are identified by their flag names.
+  // A claim about the result can refer to the swept setting by the name of its flag.
   expect(resolveSettingName("value", groupIntoCells(saved.rows))).toBe("value");
 });
 

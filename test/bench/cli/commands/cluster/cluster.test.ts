@@ -28,6 +28,7 @@ describe("an in-process cluster", () => {
     const run = await cli("ycsb", "run", ...store, ...workload, ...quorum, "--json");
     expect(run).toMatchObject({ exit: 0 });
     const [row] = resultSchema.parse(JSON.parse(run.out)).rows;
+    // The label gives the engine, the number of nodes (x3), and N, R and W.
     expect(row).toMatchObject({ engine: "memory x3 n3 r1 w3", durability: "os", errors: 0 });
     expect(row!.operations).toBe(200);
     expect(row!.notes[0]).toContain("N 3, R 1, W 3");

@@ -101,6 +101,7 @@ describe("a cluster of processes", () => {
     expect(run.exit, run.err).toBe(0);
     const { rows } = JSON.parse(fs.readFileSync(path.join(out, "result.json"), "utf8"));
     expect(rows[0]).toMatchObject({ errors: 0 });
+    // The report has an event for the period in which the client could not reach the node.
     expect(fs.readFileSync(path.join(out, "events.csv"), "utf8")).toContain(`reach ${id}`);
     expect((await cli("cluster", "start", id, "--dir", dir)).exit).toBe(0);
   });

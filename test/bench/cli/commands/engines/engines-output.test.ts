@@ -191,7 +191,7 @@ describe("the line of engine statistics", () => {
     };
     const read = { rows: [row(600), row(650)] } as unknown as Parameters<typeof formatStatsLine>[0];
     expect(formatStatsLine(read).replaceAll("\u202f", " ")).toBe(
-      "keys found: 62.5 %; returned: 2.00 KiB",
+      "keys found: 62.5 %; returned by reads: 2.00 KiB",
     );
   });
 

@@ -165,7 +165,7 @@ describe("the live view", () => {
     expect([...escapes].filter((each) => !/^.\[\d*[AJK]$/.test(each))).toEqual([]);
   });
 
-  test("prints one line per state, without escapes, if there is no terminal", () => {
+  test("prints one line per update, without escapes, if there is no terminal", () => {
     let text = "";
     const view = createView({
       write: (part) => {
@@ -182,7 +182,7 @@ describe("the live view", () => {
     expect(text).not.toContain("\u001b");
   });
 
-  test("ignores states without --watch", () => {
+  test("ignores updates of the live metrics without --watch", () => {
     const terminal = new Terminal();
     const view = createView(terminal, false);
     view.begin("lsm fillrandom", true);
@@ -246,7 +246,8 @@ describe("from the command line", () => {
     const { cpuNs, deviceBytesRead, deviceBytesWritten, ...stats } = row!.samples!.at(-1)!.stats;
     expect(stats).toEqual({ writes: puts, diskBytes: 100 * puts });
     // Without /proc, the runner cannot see that this engine wrote no files, so it waits for the
-    // engine to settle. The CPU time of that wait is in the row's costs, but not in any sample.
+    // engine's syncs and compactions to finish (`settled`). The CPU time of that wait is in the
+    // row's costs, but not in any sample.
     if (hasProc() || row!.settled === undefined) expect(cpuNs).toBe(row!.costs!.cpuNs);
     else expect(cpuNs).toBeLessThanOrEqual(row!.costs!.cpuNs);
     expect({ deviceBytesRead, deviceBytesWritten }).toEqual({

@@ -114,8 +114,8 @@ describe("a plain series of numbers (--series)", () => {
   });
 });
 
-describe("a history", () => {
-  test("reports the two commits between which it slowed down, and exits with 1", async () => {
+describe("a history of benchmark results", () => {
+  test("reports the two commits around a slowdown, and exits with 1", async () => {
     const [db, out] = [file("slower.sqlite"), file("page")];
     const added = await runGateHistory("--db", db, "--add", ...writeResults(SLOWER_FROM));
     expect([added.exit, added.out]).toEqual([0, `added ${RESULT_COUNT}\n`]);

@@ -97,7 +97,9 @@ describe("over a slow WAN link", () => {
 
   test("the table shows the maximum staleness, and explains how it was measured", async () => {
     const { out } = await cli("quorum", ...THREE_CENTRES, "--wan", "400ms", ...LEVEL_ONE, ...SMALL);
-    expect(out).toMatch(/^To span 10 round trips, .* 6 clients that pause 40\.0\sms/);
+    expect(out).toMatch(
+      /^To make the runs last 10 round trips between distant .* 6 clients that pause 40\.0\sms/,
+    );
     expect(out).toMatch(/staleness p50 +max .*\n.* (3[5-9]\d|40\d)\sms /);
   });
 
@@ -127,7 +129,7 @@ describe("acknowledged writes when nodes or a data centre are lost", () => {
   });
 
   test.each([[[]], [["--staleness", "1"]]])(
-    "--durable selects a setting that preserves them: %j",
+    "--durable selects a setting that preserves acknowledged writes: %j",
     async (extraArgs) => {
       const { advice, answer, durable } = await runQuorum(...LOSS, "--durable", ...extraArgs);
       expect({ advice, durable }).toEqual({ advice: CHEAPEST, durable: true });

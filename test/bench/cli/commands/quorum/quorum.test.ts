@@ -1,7 +1,8 @@
 // Tests `ringbench quorum`: its JSON document, its table and recommendation, its report, and the
 // inputs that it rejects. In the document, `advice` is the recommended setting, `nearest` the
 // closest setting if none qualifies, and `leftOut` lists the skipped levels. A row's `withLoss` is
-// measured while the nodes or data centres in `withLoss.of` are cut off.
+// measured while the nodes or data centres in `withLoss.of` are cut off, and `promisesFresh` is
+// whether its read and write quorums always overlap.
 
 import fs from "node:fs";
 import os from "node:os";

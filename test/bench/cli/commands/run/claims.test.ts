@@ -71,7 +71,7 @@ test("`run` and `report` evaluate the claims, and set the exit code accordingly"
   expect(junit).toContain('tests="1" failures="1"');
 });
 
-test("`as` aliases label settings in rows and claims, and keep equal ones distinct", async () => {
+test("`as` aliases label rows and claims, and distinguish identical settings", async () => {
   const file = path.join(dir, "names.yaml");
   const lines = [
     "target: sim",
@@ -170,7 +170,7 @@ test("`run RESULT` reruns the experiment, and reports which metrics agree", asyn
   expect(outcome.out).toMatch(/^r=2 staleReads > 50 % \(also failed before\) +fails/m);
   expect(outcome.out).toMatch(/^\d of \d claims hold, 1 fails \(as before\)\.$/m);
 
-  // Simulates a first run on a different engine or machine.
+  // Alters the first result, as if it had been measured on a different engine or machine.
   const document = path.join(first, "result.json");
   const result = JSON.parse(fs.readFileSync(document, "utf8")) as Result;
   result.rows[0]!.staleness!.staleReads *= 2;

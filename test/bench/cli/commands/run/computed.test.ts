@@ -1,7 +1,8 @@
 // Tests experiments that compute their metrics instead of measuring them, from the file to the
 // report. The `placement` computation assigns keys to the nodes of a hash ring, and reports how
-// evenly they are spread. A claim is an assertion about the results, and a part is a named
-// sub-experiment.
+// evenly they are spread: `spread` is the relative standard deviation of the nodes' shares, and
+// `efficiency` is the mean share divided by the largest. A claim is an assertion about the results,
+// and a part is a named sub-experiment.
 
 import fs from "node:fs";
 import os from "node:os";

@@ -168,6 +168,7 @@ test("an interrupted rerun resumes from its own rows", async () => {
   dropLastRun(out);
   const { err } = await fakeCli("run", FINISHED, "--out", out);
   expect(err).toContain("1 of them is already complete");
+  // `repeats` is the address of the original result that this one reproduces.
   expect(readResult(out)).toMatchObject({ repeats: getResultAddress(readResult(FINISHED)) });
   expect(readResult(out).sessions).toHaveLength(2);
 });
@@ -178,6 +179,8 @@ test("a rerun in virtual time has identical rows, but is not mistaken for a copy
   await cli("run", file!, "--out", first!);
   await cli("run", first!, "--out", again!);
   expect(JSON.stringify(readResult(again!).rows)).toBe(JSON.stringify(readResult(first!).rows));
+  // Equal fingerprints identify rows that were copied from another result. Rows in virtual time get
+  // one only if no recorded session measured them.
   expect(fingerprintRows(readResult(again!))).toEqual([]);
   expect(fingerprintRows(readResult(makeLegacy(again!)))).toHaveLength(1);
 });

@@ -1,5 +1,6 @@
-// Tests that `ycsb run --cores` sends the same load from several generators, to an engine or a
-// running cluster, and names any option that cannot be used with several generators.
+// Tests that `ycsb run --cores` sends the same load from several load generators (threads or
+// processes), to an engine or a running cluster, and names any option that cannot be used with
+// several generators.
 
 import fs from "node:fs";
 import os from "node:os";
