@@ -38,7 +38,7 @@ export interface ChooseSpec {
   readonly value?: OneOrMore<string | number> | undefined;
   /** --skew <n>: zipfian exponent (0: uniform), or latest (default: 0.99) */
   readonly skew?: OneOrMore<string | number> | undefined;
-  /** --like <workload>: take the default mix from workloada to workloadf */
+  /** --like <workload>: start from a YCSB mix: workloada to workloadf */
   readonly like?: OneOrMore<string | number> | undefined;
   /** --trace <file>: replay your own operations from CSV: operation,key,size */
   readonly trace?: OneOrMore<string | number> | undefined;
@@ -157,7 +157,7 @@ export interface QuorumSpec {
    * repeatable
    */
   readonly survive?: OneOrMore<string | number> | undefined;
-  /** --durable: acknowledged writes must survive each loss of --survive too */
+  /** --durable: acknowledged writes must also survive the failures in --survive */
   readonly durable?: boolean | undefined;
   /** --with-code: embed the code of your own engines and compaction policies in the result */
   readonly withCode?: boolean | undefined;

@@ -150,7 +150,7 @@ export class Site {
         const missing = [address, notice.correctedBy ?? address].find((each) => !known.has(each));
         if (missing === undefined) return [address, notice];
         throw createInvalidResultError(path.join(this.dir, file), [
-          `the site has no result ${missing}`,
+          `the site has no published result ${missing}`,
         ]);
       }),
     );

@@ -45,15 +45,15 @@ export interface EstimatedRun extends PlannedRun, Pick<ExperimentRun, "search"> 
 /** Returns the operations per second of a run's engine, or undefined if it was not probed. */
 export type RateLookup = (run: EstimatedRun) => number | undefined;
 
-/** @param virtualConcurrency the number of virtual-time runs that execute concurrently. */
+/** @param parallelSimulations the number of virtual-time runs that execute concurrently. */
 export function estimatePlanMs(
   runs: readonly EstimatedRun[],
-  virtualConcurrency: number,
+  parallelSimulations: number,
   getRate: RateLookup,
 ): number {
   return runs.reduce((sum, run) => {
     const { loadMs, measureMs } = estimatePhases(run, getRate(run));
-    const concurrency = isVirtual(run) ? virtualConcurrency : 1;
+    const concurrency = isVirtual(run) ? parallelSimulations : 1;
     return sum + ((loadMs + measureMs) * (run.search?.tries ?? 1)) / concurrency;
   }, 0);
 }

@@ -113,7 +113,7 @@ function createScheduler(
     signal,
     emit,
     probe: createRunExecutor(session, { dataParent, limitMs: PROBE_MS_MAX }),
-    virtualConcurrency: os.availableParallelism(),
+    parallelSimulations: os.availableParallelism(),
     findCapacityBytes: () => computeCapacityBytes(dataParent),
   });
 }

@@ -96,7 +96,7 @@ export interface SchedulerOptions extends Pick<BenchContext, "signal" | "emit" |
   /** Executes the short probe runs that estimate the speed of the engines. */
   readonly probe: ExecuteRun;
   /** The number of concurrent trials in virtual time, at least 1. */
-  readonly virtualConcurrency: number;
+  readonly parallelSimulations: number;
   /** Returns the total bytes that concurrent trials may use. */
   readonly findCapacityBytes: () => number;
   /** The description of the machine, which is recorded in each row. Absent in a dry run. */
@@ -112,7 +112,7 @@ export class Scheduler {
 
   constructor(options: SchedulerOptions) {
     this.#options = options;
-    this.#meter = new WorkMeter(options.clock, options.virtualConcurrency);
+    this.#meter = new WorkMeter(options.clock, options.parallelSimulations);
   }
 
   /** Returns whether the journal has this trial, in which case it is not run again. */
@@ -171,7 +171,7 @@ export class Scheduler {
   }
 
   async #runRound<T extends Trial>(round: Round<T>): Promise<void> {
-    const { signal, virtualConcurrency, findCapacityBytes } = this.#options;
+    const { signal, parallelSimulations, findCapacityBytes } = this.#options;
     const runBatches = async (batches: Iterable<readonly T[]>): Promise<void> => {
       for (const batch of batches) {
         if (signal.aborted || round.failures.length > 0) return;
@@ -184,7 +184,7 @@ export class Scheduler {
     // The loops share one iterator, so that each trial runs once.
     const virtual = pending.filter(isInVirtualTime).map((trial) => [trial]);
     const queue = virtual.values();
-    await Promise.all(Array.from({ length: virtualConcurrency }, () => runBatches(queue)));
+    await Promise.all(Array.from({ length: parallelSimulations }, () => runBatches(queue)));
   }
 
   /** Yields after each row, so that the trials of a batch advance in lockstep. Never rejects. */

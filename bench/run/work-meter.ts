@@ -53,7 +53,7 @@ export class WorkMeter {
   /** Returns the speed of an engine on this machine, if the engine was probed. */
   getRate: RateLookup = () => undefined;
   readonly #clock: Clock;
-  readonly #virtualConcurrency: number;
+  readonly #parallelSimulations: number;
   #remaining: RemainingTime | undefined;
   /**
    * Whether the plan has a time estimate. Otherwise only the relative sizes of its work are used.
@@ -72,14 +72,14 @@ export class WorkMeter {
   /** The planned work that belongs to later schedules. */
   #laterMs = 0;
 
-  constructor(clock: Clock, virtualConcurrency: number) {
+  constructor(clock: Clock, parallelSimulations: number) {
     this.#clock = clock;
-    this.#virtualConcurrency = virtualConcurrency;
+    this.#parallelSimulations = parallelSimulations;
     this.#chargedNs = clock.now();
   }
 
   estimateMs(runs: readonly EstimatedRun[]): number {
-    return estimatePlanMs(runs, this.#virtualConcurrency, this.getRate);
+    return estimatePlanMs(runs, this.#parallelSimulations, this.getRate);
   }
 
   begin(remaining: RemainingTime, totalMs: number): void {

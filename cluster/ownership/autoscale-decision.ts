@@ -240,7 +240,10 @@ const loadMessage = oneOfKinds("a load message", {
        * The node's dismissal state. `open`: it is in the ring, or may join it. `dismissed`: it has
        * promised to take over no more data. `done`: it also holds no more hints for other nodes.
        */
-      dismissalState: oneOfNames({ open: 0, dismissed: 1, done: 2 }, "unknown dismissal state"),
+      dismissalState: oneOfNames(
+        { open: 0, dismissed: 1, done: 2 },
+        "unknown state of a node removal",
+      ),
     },
   ],
   /** Instructs a node that is not in the ring to accept no more data, so that it can be stopped. */

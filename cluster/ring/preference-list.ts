@@ -178,6 +178,7 @@ export interface ActiveReplica {
   readonly standsInFor?: NodeId;
 }
 
+/** A preference list in which fallbacks replace the primaries that are down. */
 export interface ActiveList {
   /** The primaries that are up, in order, followed by the fallbacks. No node occurs twice. */
   readonly replicas: readonly ActiveReplica[];

@@ -96,7 +96,7 @@ async function scanGaps(context: CaseContext, isCompacted: boolean): Promise<voi
   await compareScans(await context.open(dir), model);
 }
 
-export const gapsCases: readonly ConformanceCase[] = [
+export const deletedRangeCases: readonly ConformanceCase[] = [
   {
     name: "scans: from, to and across deleted and rewritten keys, also after reopening",
     rule: "scan",

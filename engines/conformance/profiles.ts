@@ -42,7 +42,7 @@ async function expectRecordKept(context: CaseContext, { settings }: EngineProfil
   await reopened.close();
 }
 
-export const profilesCases: readonly ConformanceCase[] = [
+export const tuningProfileCases: readonly ConformanceCase[] = [
   {
     name: "profiles: each has a name, a reason and declared settings, and can store a record",
     rule: "profiles",

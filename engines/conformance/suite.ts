@@ -20,11 +20,11 @@ import { damageCases } from "./damage.ts";
 import { durabilityCases } from "./durability.ts";
 import { errorsCases } from "./errors.ts";
 import { describeError, InconclusiveError } from "./expect.ts";
-import { gapsCases } from "./gaps.ts";
+import { deletedRangeCases } from "./gaps.ts";
 import { limitsCases } from "./limits.ts";
 import { lockingCases } from "./locking.ts";
 import { maintenanceCases } from "./maintenance.ts";
-import { profilesCases } from "./profiles.ts";
+import { tuningProfileCases } from "./profiles.ts";
 import { randomizedCases } from "./randomized.ts";
 import { reopenCases } from "./reopen.ts";
 import { cursorsCases, scansCases } from "./scans.ts";
@@ -76,13 +76,13 @@ export function conformanceCases(): readonly ConformanceCase[] {
     ...limitsCases,
     ...batchesCases,
     ...scansCases,
-    ...gapsCases,
+    ...deletedRangeCases,
     ...cursorsCases,
     ...snapshotsCases,
     ...reopenCases,
     ...maintenanceCases,
     ...statsCases,
-    ...profilesCases,
+    ...tuningProfileCases,
     ...lockingCases,
     ...durabilityCases,
     ...randomizedCases,

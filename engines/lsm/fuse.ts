@@ -1,6 +1,6 @@
 // A binary fuse filter: each key has three slots, whose XOR is its fingerprint (Graf and Lemire:
-// Binary Fuse Filters, JEA 2022). It takes a tenth less memory than a Bloom filter with twice the
-// false positive rate, but all keys have to be known before it is built.
+// Binary Fuse Filters, JEA 2022). Compared with a Bloom filter, it has half the false positive rate
+// in a tenth less memory, but all keys have to be known before it is built.
 //
 //   filter := partitionCount: u32, segmentBits: u32, partition*
 //   partition := seed: i32, slots of `width` bits, zeros              all of equal length

@@ -108,7 +108,9 @@ function describeLinearizability({
   keys,
 }: NonNullable<Staleness["linearizable"]>): string {
   const subject = `the ${formatCount(operations)} operations on ${formatCount(keys)} records`;
-  if (verdict === "unknown") return `the linearizability check of ${subject} timed out`;
+  if (verdict === "unknown") {
+    return `the linearizability check of ${subject} is inconclusive: its search reached the limit`;
+  }
   return `${subject} are ${verdict ? "" : "not "}linearizable`;
 }
 

@@ -81,9 +81,16 @@ export function describeFaultVerdict(rows: readonly FaultRow[]): string {
   });
   const passing = engines.filter((name) => !failing.includes(name));
   const joinNames = (names: readonly string[]) => names.join(", ");
-  if (failing.length === 0)
-    return `No silent data loss, wrong data, crash or hang in these cases: ${joinNames(passing)}.`;
-  const rest = passing.length === 0 ? "" : ` Not affected: ${joinNames(passing)}.`;
+  // The suite permits this loss, but the engine reports no error for it either.
+  const hasLostLastWrites = tried.some((row) => passing.includes(row.engine) && row.prefix > 0);
+  const exception = hasLostLastWrites
+    ? ", apart from the permitted loss of the last writes (prefix)"
+    : "";
+  if (failing.length === 0) {
+    const problems = "No crash, hang, or undetected wrong or missing data";
+    return `${problems} in these cases${exception}: ${joinNames(passing)}.`;
+  }
+  const rest = passing.length === 0 ? "" : ` None of these${exception}: ${joinNames(passing)}.`;
   return (
     "Crashed, hung, or returned wrong or missing data without an error: " +
     `${joinNames(failing)}.${rest}`

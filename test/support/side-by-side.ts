@@ -29,7 +29,7 @@ export function createHost(
   const scheduler = new Scheduler({
     ...session,
     probe,
-    virtualConcurrency: 1,
+    parallelSimulations: 1,
     findCapacityBytes: () => 0,
   });
   return { session, scheduler };

@@ -140,7 +140,7 @@ function describeTunings(answers: readonly AnsweredQuestion[]): ResultInputs["an
     return `${formatQuestionName(each.asked)}: ${formatTuningAnswer(each.tuning!)}${scaled}`;
   });
   return {
-    text: `Recommended settings of ${asked.engines[0]!.engine} for each configuration:`,
+    text: `Tuning results of ${asked.engines[0]!.engine} for each configuration:`,
     about: [...about, ...compression],
     others,
     proved,

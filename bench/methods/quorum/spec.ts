@@ -49,7 +49,7 @@ export const QUORUM_FIELDS = new SpecFields(
       text: "failed replicas, or data centres, that requests must tolerate; repeatable",
       isRepeatable: true,
     },
-    { flag: "--durable", text: "acknowledged writes must survive each loss of --survive too" },
+    { flag: "--durable", text: "acknowledged writes must also survive the failures in --survive" },
     WITH_CODE,
   ],
   {

@@ -242,8 +242,8 @@ export const STORE_CASES: readonly StoreCase[] = [
   },
   {
     name:
-      "a space is marked as owned by ringbench, cannot be read " +
-      "while empty, and is cleared entirely",
+      "a namespace is marked as owned by ringbench, is refused for a run while it has no " +
+      "records, and is cleared entirely",
     run: (context) =>
       withEmptySpace(context, {}, async (store, claimOptions) => {
         const expectOwner = async (what: string, wanted: string) => {

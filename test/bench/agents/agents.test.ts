@@ -225,6 +225,7 @@ test("a fault command runs once, on the runner's machine, and agents reject it",
     seconds: 1,
     signal: new AbortController().signal,
   });
+  // `of` lists the affected nodes; a command has none.
   const faults = [{ kind: "command", atMs: 0, of: [], run: [process.execPath, script] }];
   const withFaults = { ...destination, faults };
   await expect(runner.run(options as never, shared, withFaults)).rejects.toThrow(

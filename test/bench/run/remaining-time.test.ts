@@ -94,7 +94,7 @@ interface Trace {
 async function traceEstimates(
   planned: readonly EstimatedRun[],
   createSchedules: (trial: CreateTrial) => Schedule<Trial>[],
-  virtualConcurrency = 1,
+  parallelSimulations = 1,
 ): Promise<Trace> {
   const clock = new FakeClock();
   const emitted: Omit<Estimate, "trueMs">[] = [];
@@ -109,7 +109,7 @@ async function traceEstimates(
     signal: new AbortController().signal,
     emit,
     clock,
-    virtualConcurrency,
+    parallelSimulations,
     probe: () => expect.fail("no engine should be probed"),
     findCapacityBytes: () => 0,
   });
@@ -117,7 +117,7 @@ async function traceEstimates(
     const phases = typeof slowness === "number" ? { load: slowness, measure: slowness } : slowness;
     return createTrial(clock, phases, run);
   });
-  scheduler.begin(estimatePlanMs(planned, virtualConcurrency, () => undefined));
+  scheduler.begin(estimatePlanMs(planned, parallelSimulations, () => undefined));
   const runAll = async () => {
     for (const schedule of schedules) await scheduler.run(schedule);
   };

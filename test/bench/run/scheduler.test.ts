@@ -24,7 +24,7 @@ function setUp(journal?: Journal) {
     clock: { now: () => nowNs },
     emit: () => {},
     probe: () => expect.fail("no engine should be probed"),
-    virtualConcurrency: 1,
+    parallelSimulations: 1,
     findCapacityBytes: () => 0,
   });
   /** Creates a trial of two runs, each of which takes a second and then calls `onRun`. */

@@ -18,6 +18,7 @@ import { startSessions } from "./sessions.ts";
 
 const FAULT_KINDS: readonly SimulatedFault["kind"][] = [
   ...(["flaky", "partition", "one-way", "clog", "slow-node", "slow-disk"] as const),
+  // A "blackout" cuts the power of all nodes at once.
   ...(["kill", "kill-in-write", "power-loss", "blackout", "clock-jump"] as const),
 ];
 const KEYS = Array.from({ length: 10 }, (_, i) => `k${i}`);
@@ -80,6 +81,7 @@ export async function runRegisterChaos(
         module: modules.get(runtime.nodeId)!,
         getVoters: (node, key) =>
           change?.getVoters(node) ?? { voters: pickVoters(nodes, key, voters) },
+        // These keys cover every list of voters, so a replaced disk can find all its peers.
         sampleKeys: hasRecoveryWalk ? KEYS : undefined,
         voters,
         watch,

@@ -76,6 +76,6 @@ describe("load messages", () => {
   test("with an unknown dismissal state are rejected", () => {
     const bytes = encodeLoadMessage(report).slice();
     bytes[bytes.length - 1] = 3;
-    expect(() => decodeLoadMessage(bytes)).toThrow("unknown dismissal state");
+    expect(() => decodeLoadMessage(bytes)).toThrow("unknown state of a node removal");
   });
 });

@@ -64,7 +64,9 @@ describe("a node is refused, and serves no requests", () => {
       await cluster.sleep(3000);
       errors = cluster.world.errors.splice(0).map(({ message }) => message);
       const request = cluster.client({ at: "n4" }).get("data", bytes("k"));
-      await expect(request).rejects.toMatchObject({ code: /CLUSTER_(TIMEOUT|CLOSED)/ });
+      await expect(request).rejects.toMatchObject({
+        code: expect.stringMatching(/CLUSTER_(TIMEOUT|CLOSED)/),
+      });
     });
     return { errors, events };
   }

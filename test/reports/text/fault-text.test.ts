@@ -28,8 +28,16 @@ test("a row without cases is reported with the reason", () => {
 test("the verdict covers only engines for which cases were run", () => {
   const tried = { ...row, engine: "y", cases: 3, recovered: 3 };
   expect(describeFaultVerdict([row, tried])).toBe(
-    "No silent data loss, wrong data, crash or hang in these cases: y.",
+    "No crash, hang, or undetected wrong or missing data in these cases: y.",
   );
   const losesData = { ...tried, engine: "z", missingKey: 1 };
-  expect(describeFaultVerdict([row, tried, losesData])).toMatch(/: z\. Not affected: y\.$/);
+  expect(describeFaultVerdict([row, tried, losesData])).toMatch(/: z\. None of these: y\.$/);
+});
+
+test("the verdict mentions lost last writes, which are permitted but undetected", () => {
+  const truncated = { ...row, engine: "y", cases: 3, recovered: 2, prefix: 1 };
+  const exception = ", apart from the permitted loss of the last writes (prefix): y.";
+  expect(describeFaultVerdict([truncated])).toContain(`in these cases${exception}`);
+  const losesData = { ...row, engine: "z", cases: 1, missingKey: 1 };
+  expect(describeFaultVerdict([truncated, losesData])).toContain(`None of these${exception}`);
 });

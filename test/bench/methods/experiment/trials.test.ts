@@ -75,7 +75,7 @@ async function runExperiment({ plan, disk, execute, ...options }: InvocationOpti
       clock: { now: () => 0 },
       emit: () => {},
       probe: execute,
-      virtualConcurrency: 2,
+      parallelSimulations: 2,
       findCapacityBytes: () => capacityBytes,
     });
     return await measureExperiment(plan, scheduler, execute);
