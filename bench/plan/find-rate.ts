@@ -46,7 +46,7 @@ export async function findRate(
     if (row.partial || row.invalid) return row;
     const hasPassed = meetsLimits(search, row);
     const p99 = `p99 ${formatNanoseconds(row.latencyNs?.p99)}`;
-    tried.push(`${formatRate(rate)} (${p99}${hasPassed ? "" : ", failed"})`);
+    tried.push(`${formatRate(rate)} (${p99}${hasPassed ? "" : ", missed the limits"})`);
     if (hasPassed) [best, passingRate] = [row, rate];
     else [worst, failingRate] = [row, rate];
     if (failingRate / passingRate <= CONVERGENCE_RATIO) break;

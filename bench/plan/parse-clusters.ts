@@ -63,7 +63,7 @@ export function parseRemoteCluster(
   );
   const [requested, another] = listClusters(spec);
   if (another !== undefined)
-    throw new UsageError("a running cluster accepts only one level, or one pair of R and W");
+    throw new UsageError("specify only one level, or one pair of R and W, for a running cluster");
   // The number of nodes in each data centre is unknown here.
   const topology = {
     nodes: { [DEFAULT_CENTRE]: nodes },

@@ -166,8 +166,8 @@ export class ClientTarget extends StoreTarget {
     }
     if (this.#casConflicts > 0) {
       notes.push(
-        `${this.#casConflicts} updates were retried after a ` +
-          "compare-and-set conflict with another client",
+        `${this.#casConflicts} compare-and-set attempts failed, because the ` +
+          "value differed from the one that had been read",
       );
     }
     if (this.#retried > 0) notes.push(`${this.#retried} requests took more than one attempt`);

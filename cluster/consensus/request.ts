@@ -173,7 +173,7 @@ export class RegisterRequest {
   }
 
   #getRetryAdvice(): string {
-    if (!this.mayWrite) return "nothing was changed, so it is safe to retry";
+    if (!this.mayWrite) return "this attempt changed nothing, so retry with the same request id";
     return (
       "the write may have been applied or may still be applied, " +
       "so retry with the same request id"

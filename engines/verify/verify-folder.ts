@@ -22,6 +22,8 @@ import { checkStore, STORE_FORMATS, type StoreFormat, type StoreReport } from ".
 import { type OverlayChange, OverlayFileSystem } from "./overlay.ts";
 import { isDataFile } from "./store-files.ts";
 
+const FOLDER_ADVICE = "use the data folder of an engine, a node or a cluster";
+
 export interface FolderProblem extends VerifyProblem {
   /** The recommended action. The name `cure` is part of the JSON output. */
   readonly cure: string;
@@ -164,7 +166,7 @@ export function readMarker(fileSystem: FileSystem, dir: string): FolderMarker {
   try {
     names = fileSystem.listSync(dir);
   } catch {
-    throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not a folder`);
+    throw new EngineError("ENGINE_WRONG_FOLDER", `${dir} is not a folder; ${FOLDER_ADVICE}`);
   }
   if (!looksLikeStoreFolder(names)) throw createNoMarkerError(dir, names);
   return { file, identity: undefined };
@@ -182,7 +184,7 @@ function createNoMarkerError(dir: string, names: readonly string[]): EngineError
   }
   const what =
     `${dir} is not a ringbench data folder: it contains ` +
-    `${names[0]}, but no ${MARKER_NAME} file`;
+    `${names[0]}, but no ${MARKER_NAME} file; ${FOLDER_ADVICE}`;
   return new EngineError("ENGINE_WRONG_FOLDER", what);
 }
 
@@ -223,8 +225,8 @@ function describeRecoveryChange(
   const tornBytes = findDataEnd(fileSystem, file) - keptBytes;
   if (tornBytes <= 0) return [];
   const message =
-    `the last ${tornBytes} bytes, from offset ${keptBytes}, are an incomplete record: a ` +
-    "crash interrupted the write before it was acknowledged; the next open will truncate them";
+    `the last ${tornBytes} bytes, from offset ${keptBytes}, are an incomplete record, ` +
+    "probably from a write that a crash interrupted; the next open will truncate them";
   return [{ file, message }];
 }
 

@@ -72,6 +72,9 @@ function parseRequirement(text: string): Requirement | string {
   const isZero = equals !== undefined && /^0\s*%?$/.test(equals);
   const condition = isZero ? ({ sign: "<", bound: equals } as const) : compared;
   const metric = findLimitedMetric(subject);
+  if (metric === undefined && condition === undefined && equals === undefined) {
+    return 'expected a metric, a comparison and a value, such as "p99 < 1 ms"';
+  }
   if (metric === undefined) {
     const names = METRICS.flatMap(({ name, computedBy }) => (computedBy ? [] : [name]));
     const known = ["operations", "read p99", "write p99", "cpu", "memory", "disk", ...names];

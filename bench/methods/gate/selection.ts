@@ -93,7 +93,10 @@ export function selectGateMetrics(
       ...notes,
       ...(ungated.length === 0
         ? []
-        : [`not gated: ${ungated.join(", ")}; use --metrics to select them`]),
+        : [
+            `not gated: ${ungated.join(", ")}; use --metrics to select ` +
+              `${ungated.length === 1 ? "it" : "them"}`,
+          ]),
       ...(unpaired.length === 0
         ? []
         : [`measured in only one of the two versions: ${unpaired.join(", ")}`]),

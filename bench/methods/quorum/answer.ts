@@ -281,7 +281,7 @@ export function describeShortfall(shortfall: Shortfall, requirements: QuorumRequ
     const [value, limitText] = [atMost ?? ns, getP99LimitNs(shortfall.of, requirements)].map(
       formatNanoseconds,
     );
-    const limit = `${value === limitText ? "just above" : "above"} ${limitText}`;
+    const limit = `${value === limitText ? "just above the limit of" : "above"} ${limitText}`;
     if (atMost === undefined) return `p99 of ${shortfall.of} is ${value}, ${limit}`;
     return (
       `p99 of ${shortfall.of} may be up to ${value}, ${limit} ` +

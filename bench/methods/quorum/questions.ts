@@ -228,7 +228,7 @@ function parseLoss(
   if (kind === "dc" && dc !== undefined && count < counts.length) return { surviveCentres: count };
   const fix =
     dc === undefined
-      ? "use nodes=K, where K is at least 1 and less than --n"
+      ? "use nodes=K, where K is at least 1 and less than --n, or dc=K together with --dc"
       : `use nodes=1 to nodes=${totalReplicas - 1}, or dc=K, where K is at least 1 and less ` +
         "than the number of data centres in --dc";
   throw new UsageError(`invalid --survive ${survive}; ${fix}`);

@@ -16,7 +16,7 @@ export function describeCommitLog({ isScylla, write, sync }: CommitLogSettings):
   if (write === "ANY")
     return {
       durability: "memory",
-      log: "ANY acknowledges a write that exists only as a hint in memory",
+      log: "ANY may acknowledge a write that exists only as a hint in memory",
     };
   if (isScylla && write === LWT_LEVEL) return { durability: "group", log: "synced for LWT" };
   if (sync === undefined) return UNKNOWN_LOG;

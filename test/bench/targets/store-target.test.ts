@@ -159,7 +159,7 @@ load: {clients: 4}
       const lost = rows.map(({ factors, staleness, notes }) => {
         const usesCompareAndSet = factors!["ringbench.compareandset"] === "true";
         const wasRetried = notes.some((note) =>
-          /\d+ updates were retried after a compare-and-set conflict/.test(note),
+          /\d+ compare-and-set attempts failed, because the value differed/.test(note),
         );
         return [usesCompareAndSet, staleness!.lostUpdates > 0, wasRetried];
       });

@@ -34,7 +34,7 @@ const HEADER = [
 
 const LEGEND = `
 read, write p99.9: 99.9th percentile latency. All times are in ms.
-P(t=0): probability that a read sees a write that was acknowledged just as the read began.
+P(t=0): probability, in percent, that a read sees a write acknowledged just as the read began.
 t for 99.9 %: time after the acknowledgement at which 99.9 % of reads see the write.
 k: probability, in percent, that a read sees one of the last k versions, however soon it starts and
    even if writes never spread beyond the W replicas that acknowledged them.

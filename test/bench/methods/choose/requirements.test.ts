@@ -113,6 +113,7 @@ test("a limit is undecided for an unmeasured metric or a single trial", () => {
 test.each([
   ["read p99 < 1 ms, cheap", 'invalid limit "cheap"'],
   ["price < 5", "unknown metric; expected one of operations, read p99"],
+  ["p99 fast", "expected a metric, a comparison and a value"],
   ["memory < 5 apples", "the supported units are"],
   ["disk < 500", "a size requires a unit"],
   ["errors = 3", 'invalid limit "errors = 3"'],

@@ -20,7 +20,9 @@ test("a missed latency limit is shown next to the measured value", () => {
   );
   expect(describePlainly(slow, { p99Ns: 5e6, writeP99Ns: 10e6 })).toContain("above 5.00 ms");
   const border = { ...slow, ns: 10_000_100 };
-  expect(describePlainly(border, { p99Ns: 10e6 })).toContain("is 10.0 ms, just above 10.0 ms");
+  expect(describePlainly(border, { p99Ns: 10e6 })).toContain(
+    "is 10.0 ms, just above the limit of 10.0 ms",
+  );
   const undecided = { ...slow, ns: 9.9e6, atMost: 10.4e6 };
   expect(describePlainly(undecided, { p99Ns: 10e6 })).toBe(
     "p99 of writes may be up to 10.4 ms, above 10.0 ms (increase " +
