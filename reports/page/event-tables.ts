@@ -69,7 +69,8 @@ ${renderTotalsCells(group.rows.map((row) => computeEventTotals(row, kind)))}</tr
   });
   return html`<div class="scroll" tabindex="0"><table><thead><tr><th>Store</th><th>Event</th>
 <th class="n">Count<br>per run</th><th class="n">Total time<br>per run</th>
-<th class="n">% of<br>run</th><th class="n">Longest<br>in any run</th><th class="n">Bytes<br>per run</th></tr>
+<th class="n">% of<br>run</th><th class="n">Longest<br>in any run</th>
+<th class="n">Bytes<br>per run</th></tr>
 </thead>${bodies}</table></div>`;
 }
 
