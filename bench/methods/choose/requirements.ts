@@ -72,7 +72,9 @@ function parseRequirement(text: string): Requirement | string {
   const isZero = equals !== undefined && /^0\s*%?$/.test(equals);
   const condition = isZero ? ({ sign: "<", bound: equals } as const) : compared;
   const metric = findLimitedMetric(subject);
-  if (metric === undefined && condition === undefined && equals === undefined) {
+  // Without a comparison, "p99 fast" would be reported as an unknown metric.
+  const withoutLastWord = text.trim().replace(/\s+\S+$/, "");
+  if (metric === undefined && findLimitedMetric(withoutLastWord) !== undefined) {
     return 'expected a metric, a comparison and a value, such as "p99 < 1 ms"';
   }
   if (metric === undefined) {

@@ -6,7 +6,7 @@ import { redisKind } from "../../../../bench/stores/served/redis.ts";
 import type { StoreUse } from "../../../../bench/stores/served/served-store.ts";
 import { hasProgram } from "../../../skips/skips.ts";
 import { findUnusedPort } from "../../../support/free-port.ts";
-import { stopServers, startServer } from "../../../support/server-process.ts";
+import { startServer, stopServers } from "../../../support/server-process.ts";
 import { defineStoreTests } from "./store-cases.ts";
 
 const USE: StoreUse = { space: "case", read: "primary", write: "async", clients: 1, scans: false };
@@ -34,7 +34,11 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
     const start = (serverPort: number, ...more: string[]) => {
       const dir = fs.mkdtempSync(path.join(parent, "server-"));
       const baseArgs = ["--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", dir];
-      return startServer("redis-server", ["--port", `${serverPort}`, ...baseArgs, ...more], serverPort);
+      return startServer(
+        "redis-server",
+        ["--port", `${serverPort}`, ...baseArgs, ...more],
+        serverPort,
+      );
     };
     const connect = (use: Partial<StoreUse> = {}, at = port) => {
       return redisKind.connect(new URL(`redis://127.0.0.1:${at}`), { ...USE, ...use });
@@ -91,10 +95,10 @@ describe.skipIf(!hasProgram(process.env, ["redis-server"]))(
       ["yes", "always", "no", "group", "appendfsync always"],
     ])(
       "appendonly %s, appendfsync %s, no-appendfsync-on-rewrite %s: %s",
-      async (file, sync, noSyncOnRewrite, durability, log) => {
+      async (appendOnly, sync, noSyncOnRewrite, durability, log) => {
         const serverPort = await findUnusedPort();
         const settings = ["--appendfsync", sync, "--no-appendfsync-on-rewrite", noSyncOnRewrite];
-        await start(serverPort, "--appendonly", file, ...settings);
+        await start(serverPort, "--appendonly", appendOnly, ...settings);
         const store = await connect({}, serverPort);
         expect(store.durability).toBe(durability);
         expect(store.notes.join()).toContain(`append-only file: ${log}`);
